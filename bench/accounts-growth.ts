@@ -3,9 +3,9 @@
  */
 
 import { join } from 'node:path';
-import { alternate, type BenchRow } from './bench-row.ts';
+import { type BenchRow, compareWithBaseline } from './bench-row.ts';
 import { filledEmail, fillStore } from './fill-store.ts';
-import { meterProcessors, type ProcessorMeter } from './processor-time.ts';
+import { type CpuMeter, createCpuMeter } from './processor-time.ts';
 import { createDataFolder, startServices } from './services.ts';
 import type { Workbench } from './workbench.ts';
 import { expectOk, startGenerator } from './workers.ts';
@@ -22,38 +22,42 @@ export const accountsGrowth: BenchRow = {
   name: 'accounts.growth',
   bar: 0.9,
   run: async (bench) => {
-    const few = await startFilled(bench, 'few', bench.count(FEW));
-    const many = await startFilled(bench, 'many', bench.count(MANY));
+    const few = await startSeeded(bench, 'few', bench.count(FEW));
+    const many = await startSeeded(bench, 'many', bench.count(MANY));
     const generator = bench.shared(startGenerator);
-    const ask = async ({ url, signers, meter }: Filled) => {
+    const measureRate = async ({ url, signers, meter }: SeededService) => {
       const load = { url, connections: bench.count(CONNECTIONS), ms: bench.ms(SLICE_MS) };
       const poll = { ...load, method: 'GET', path: '/v1/recovery_email/status', signers } as const;
       // Does the same email lookup as a login, without the password hash.
       const body = JSON.stringify({ email: filledEmail(Math.floor(Math.random() * bench.count(FEW))) });
       const lookUp = { ...load, method: 'POST', path: '/v1/account/status', body, signers: [] } as const;
-      const polls = expectOk(await meter.during(() => generator.ask(poll)));
-      const lookUps = expectOk(await meter.during(() => generator.ask(lookUp)));
+      const polls = expectOk(await meter.during(() => generator.run(poll)));
+      const lookUps = expectOk(await meter.during(() => generator.run(lookUp)));
       return 2 / (1 / polls + 1 / lookUps);
     };
-    await ask(few);
-    await ask(many);
-    const figures = await alternate(bench, { rounds: ROUNDS, bare: () => ask(few), load: () => ask(many) });
-    return { ...figures, unit: 'look-ups/s', processorMs: many.meter.perRequest() };
+    await measureRate(few);
+    await measureRate(many);
+    const result = await compareWithBaseline(bench, {
+      rounds: ROUNDS,
+      bare: () => measureRate(few),
+      load: () => measureRate(many),
+    });
+    return { ...result, unit: 'look-ups/s', processorMs: many.meter.perRequest() };
   },
 };
 
-interface Filled {
+interface SeededService {
   readonly url: string;
   readonly signers: Awaited<ReturnType<typeof fillStore>>;
-  readonly meter: ProcessorMeter;
+  readonly meter: CpuMeter;
 }
 
-async function startFilled(bench: Workbench, name: string, accounts: number): Promise<Filled> {
+async function startSeeded(bench: Workbench, name: string, accounts: number): Promise<SeededService> {
   const folder = join(bench.folder, name);
   await createDataFolder(folder);
   const file = join(folder, 'accounts.sqlite');
   const { progress } = bench;
   const signers = await fillStore({ file, accounts, sessionsUsable: Math.min(SIGNERS, accounts), progress });
   const services = await startServices(bench, { folder });
-  return { url: services.url('webhead'), signers, meter: meterProcessors(services) };
+  return { url: services.url('webhead'), signers, meter: createCpuMeter(services) };
 }

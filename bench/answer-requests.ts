@@ -1,7 +1,7 @@
 /** The IPC request loop of a benchmark worker process. */
 
 /** Replies to each message from the parent with the result of `run`. On an error, prints it and exits. */
-export function answerRequests<Request>(run: (request: Request) => Promise<object>): void {
+export function handleParentRequests<Request>(run: (request: Request) => Promise<object>): void {
   process.on('message', (request: Request) => {
     run(request).then(
       (report) => process.send?.(report),

@@ -4,7 +4,7 @@ import cluster from 'node:cluster';
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import fastify from 'fastify';
-import { answerRequests } from './answer-requests.ts';
+import { handleParentRequests } from './answer-requests.ts';
 import { COLLECTION_NAMES } from './storage/records.ts';
 
 export interface BareRouteOptions {
@@ -12,19 +12,19 @@ export interface BareRouteOptions {
   readonly processes?: number;
 }
 
-const ANSWER = { email: 'somebody@example.org', verified: true, emailVerified: true, sessionVerified: true };
+const STATUS_RESPONSE = { email: 'somebody@example.org', verified: true, emailVerified: true, sessionVerified: true };
 /** Same shape as the storage service's `info/collections` response. */
 const COLLECTIONS = Object.fromEntries(COLLECTION_NAMES.map((name, index) => [name, 1_700_000_000.12 + index]));
 
 if (cluster.isPrimary) {
-  answerRequests(async ({ processes = availableParallelism() }: BareRouteOptions) => {
+  handleParentRequests(async ({ processes = availableParallelism() }: BareRouteOptions) => {
     for (let count = 0; count < processes; count += 1) cluster.fork();
     const [, { port }] = await once(cluster, 'listening');
     return { url: `http://127.0.0.1:${port}` };
   });
 } else {
   const app = fastify();
-  app.get('/v1/recovery_email/status', async () => ANSWER);
+  app.get('/v1/recovery_email/status', async () => STATUS_RESPONSE);
   app.get('/1.5/:uid/info/collections', async () => COLLECTIONS);
   await app.listen({ host: '127.0.0.1', port: 0 });
 }

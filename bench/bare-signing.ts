@@ -7,13 +7,13 @@ import { availableParallelism } from 'node:os';
 import { promisify } from 'node:util';
 import fastify from 'fastify';
 import { Agent, request } from 'undici';
-import { answerRequests } from './answer-requests.ts';
+import { handleParentRequests } from './answer-requests.ts';
 
 const PATH = '/v1/certificate/sign';
-const signLater = promisify(sign);
+const signAsync = promisify(sign);
 
 if (cluster.isPrimary) {
-  answerRequests(async () => {
+  handleParentRequests(async () => {
     const signer = await start({});
     for (let count = 1; count < availableParallelism(); count += 1) cluster.fork({ SIGNER: signer });
     return { url: await start({ SIGNER: signer }) };
@@ -21,7 +21,7 @@ if (cluster.isPrimary) {
 } else {
   const { SIGNER } = process.env;
   const app = fastify();
-  app.post(PATH, SIGNER === undefined ? signs() : forwardsTo(SIGNER));
+  app.post(PATH, SIGNER === undefined ? createSignHandler() : createProxyHandler(SIGNER));
   // Without `exclusive`, node:cluster would make the signer share its port with the proxies.
   const url = await app.listen({ host: '127.0.0.1', port: 0, exclusive: SIGNER === undefined });
   process.send?.(url);
@@ -32,19 +32,19 @@ async function start(environment: Readonly<Record<string, string>>): Promise<str
   return url;
 }
 
-function signs() {
+function createSignHandler() {
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
   return async ({ body }: { readonly body: unknown }) => {
-    const signature = await signLater('sha256', Buffer.from(JSON.stringify(body)), privateKey);
+    const signature = await signAsync('sha256', Buffer.from(JSON.stringify(body)), privateKey);
     return { cert: signature.toString('base64url') };
   };
 }
 
-function forwardsTo(signer: string) {
+function createProxyHandler(signer: string) {
   const dispatcher = new Agent();
   const headers = { 'content-type': 'application/json' };
   return async ({ body }: { readonly body: unknown }) => {
-    const answer = await request(signer + PATH, { dispatcher, method: 'POST', headers, body: JSON.stringify(body) });
-    return answer.body.json();
+    const response = await request(signer + PATH, { dispatcher, method: 'POST', headers, body: JSON.stringify(body) });
+    return response.body.json();
   };
 }

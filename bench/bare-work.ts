@@ -1,7 +1,7 @@
 /** Baseline worker: measures the host's raw RSA signing and scrypt throughput. */
 
 import { generateKeyPairSync, randomBytes, scrypt, sign } from 'node:crypto';
-import { answerRequests } from './answer-requests.ts';
+import { handleParentRequests } from './answer-requests.ts';
 
 export interface BareWork {
   readonly kind: 'rsa' | 'scrypt';
@@ -20,7 +20,7 @@ export interface BareWorkReport {
   readonly cpuMs: number;
 }
 
-answerRequests(async (work: BareWork): Promise<BareWorkReport> => {
+handleParentRequests(async (work: BareWork): Promise<BareWorkReport> => {
   const startedAt = performance.now();
   const before = process.cpuUsage();
   const count = work.kind === 'rsa' ? signFor(work.ms) : await hashFor(work);

@@ -37,25 +37,25 @@ interface Slices {
  * Interleaves baseline and real measurements, so that drift in the host's speed affects both. Each measurement is
  * compared with the mean of the baselines before and after it. Returns the medians over all rounds.
  */
-export async function alternate(
+export async function compareWithBaseline(
   bench: Workbench,
   { bare, load, rounds: wholeRounds }: Slices,
 ): Promise<{ value: number; limit: number; ratio: number }> {
   const rounds = bench.rounds(wholeRounds);
-  const seen: { value: number; limit: number; ratio: number }[] = [];
+  const samples: { value: number; limit: number; ratio: number }[] = [];
   let before = await bare();
   for (let round = 1; round <= rounds; round += 1) {
     const value = await load();
     const after = bench.isBrief ? before : await bare();
     const limit = (before + after) / 2;
-    seen.push({ value, limit, ratio: value / limit });
+    samples.push({ value, limit, ratio: value / limit });
     bench.progress(`round ${round} of ${rounds}: ${(value / limit).toFixed(2)}`);
     before = after;
   }
   return {
-    value: median(seen.map(({ value }) => value)),
-    limit: median(seen.map(({ limit }) => limit)),
-    ratio: median(seen.map(({ ratio }) => ratio)),
+    value: median(samples.map(({ value }) => value)),
+    limit: median(samples.map(({ limit }) => limit)),
+    ratio: median(samples.map(({ ratio }) => ratio)),
   };
 }
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { createAccountsClient } from '../app/client/client.ts';
 import { AccountsError } from '../app/client/errors.ts';
-import { processesBelow } from '../test/support/processes.ts';
+import { descendantProcesses } from '../test/support/processes.ts';
 import { type BenchRow, median } from './bench-row.ts';
 import { memoryOfTree } from './memory.ts';
 import { manageProcess } from './processes.ts';
@@ -67,7 +67,7 @@ export const boxUnavailable: BenchRow = {
     ];
     const times: number[] = [];
     for (const role of ['dbwriter', 'keysigner', 'stretcher']) {
-      const frozen = (await processesBelow(pid)).filter(({ command }) => command.includes(`/${role}.js`));
+      const frozen = (await descendantProcesses(pid)).filter(({ command }) => command.includes(`/${role}.js`));
       if (frozen.length === 0) throw new Error(`npm start has no ${role} process`);
       for (const one of frozen) process.kill(one.pid, 'SIGSTOP');
       try {

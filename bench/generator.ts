@@ -5,7 +5,7 @@ import { connect, type Socket } from 'node:net';
 import { build } from 'hdr-histogram-js';
 import { writeHawkHeader } from '../app/platform/hawk/header.ts';
 import { hawkMac, hawkPayloadHash } from '../app/platform/hawk/mac.ts';
-import { answerRequests } from './answer-requests.ts';
+import { handleParentRequests } from './answer-requests.ts';
 
 export interface Load {
   readonly url: string;
@@ -15,7 +15,7 @@ export interface Load {
   /** Hawk credentials, used round-robin. */
   readonly signers: readonly { readonly id: string; readonly key: string }[];
   /** Pre-signed requests to use round-robin instead of `signers`. */
-  readonly ready?: readonly ReadyRequest[] | undefined;
+  readonly ready?: readonly PresignedRequest[] | undefined;
   readonly connections: number;
   readonly ms: number;
   /** Requests per second. If unset, each connection sends its next request as soon as it has a response. */
@@ -24,7 +24,7 @@ export interface Load {
   readonly once?: boolean | undefined;
 }
 
-export interface ReadyRequest {
+export interface PresignedRequest {
   /** Raw header lines, each ending in CRLF. */
   readonly headers: string;
   /** @default the load's `path` */
@@ -44,17 +44,17 @@ export interface LoadReport {
 
 const CONTENT_TYPE = 'application/json';
 
-answerRequests(runLoad);
+handleParentRequests(runLoad);
 
 async function runLoad(load: Load): Promise<LoadReport> {
   const { hostname, port } = new URL(load.url);
   const signers = load.signers.map(({ id, key }) => ({ id, key: Buffer.from(key, 'hex') }));
   const hash = load.body === undefined ? undefined : hawkPayloadHash(CONTENT_TYPE, load.body);
-  let turn = 0;
+  let requestCount = 0;
   const nextRequest = () => {
-    const signer = signers[turn % signers.length];
-    turn += 1;
-    const { headers = '', path = load.path, body = load.body } = load.ready?.[turn % load.ready.length] ?? {};
+    const signer = signers[requestCount % signers.length];
+    requestCount += 1;
+    const { headers = '', path = load.path, body = load.body } = load.ready?.[requestCount % load.ready.length] ?? {};
     const signature = signer === undefined ? headers : authorization(signer);
     const content =
       body === undefined ? '' : `content-type: ${CONTENT_TYPE}\r\ncontent-length: ${Buffer.byteLength(body)}\r\n`;
@@ -81,7 +81,7 @@ async function runLoad(load: Load): Promise<LoadReport> {
   };
 
   const connections = sockets.map(async (socket) => {
-    const answers = answerReader(socket);
+    const readResponse = createResponseReader(socket);
     for (let sent = 0; !(load.once === true && sent > 0); sent += 1) {
       const dueAt = nextDue();
       // Always send at least one request, even in a short run on a busy host.
@@ -89,7 +89,7 @@ async function runLoad(load: Load): Promise<LoadReport> {
       const wait = dueAt - performance.now();
       if (wait > 0) await new Promise((resolve) => setTimeout(resolve, wait));
       socket.write(nextRequest());
-      const status = await answers();
+      const status = await readResponse();
       histogram.recordValue(Math.max(1, Math.round(1000 * (performance.now() - dueAt))));
       statuses[status] = (statuses[status] ?? 0) + 1;
       answered += 1;
@@ -115,7 +115,7 @@ function open(host: string, port: number): Promise<Socket> {
 }
 
 /** Returns a function that reads the next response, framed by Content-Length, and resolves to its status code. */
-function answerReader(socket: Socket): () => Promise<string> {
+function createResponseReader(socket: Socket): () => Promise<string> {
   let buffered = '';
   let waiting: { resolve: (status: string) => void; reject: (error: Error) => void } | undefined;
   const take = () => {

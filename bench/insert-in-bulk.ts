@@ -5,7 +5,7 @@ import { openSqlite } from '../app/storage/sql/dialect/sqlite.ts';
 import { migrateToLatest } from '../app/storage/sql/migrate.ts';
 import type { Tables } from '../app/storage/sql/schema.ts';
 
-const STEPS_A_TRANSACTION = 50_000;
+const ITEMS_PER_TRANSACTION = 50_000;
 
 interface BulkOptions {
   /** Path of the SQLite file, created when missing. No other process may write to it. */
@@ -38,7 +38,7 @@ export async function insertInBulk(
     statement.run(...Object.values(row));
   };
   for (let number = 0; number < count; number += 1) {
-    if (number % STEPS_A_TRANSACTION === 0) {
+    if (number % ITEMS_PER_TRANSACTION === 0) {
       sqlite.exec(number === 0 ? 'BEGIN' : 'COMMIT; BEGIN');
       progress(`filling: ${number} of ${count}`);
     }

@@ -4,10 +4,10 @@
  */
 
 import { availableParallelism } from 'node:os';
-import { GROUP_LENGTH_MAX, GROUP_PATH } from '../app/keysigner/signature-group.ts';
+import { MAX_SIGNATURE_BATCH, SIGNATURE_BATCH_PATH } from '../app/keysigner/signature-group.ts';
 import { readPairSecrets } from '../app/platform/secrets.ts';
-import { alternate, type BenchRow } from './bench-row.ts';
-import { meterProcessors } from './processor-time.ts';
+import { type BenchRow, compareWithBaseline } from './bench-row.ts';
+import { createCpuMeter } from './processor-time.ts';
 import { startServices } from './services.ts';
 import { expectOk, startBareWork, startGenerator } from './workers.ts';
 
@@ -21,7 +21,7 @@ const ROUNDS = 9;
 
 /** A full batch, as a busy webhead sends it. Rejected requests would show up as a rate above raw RSA. */
 const GROUP = JSON.stringify({
-  requests: Array.from({ length: GROUP_LENGTH_MAX }, () => ({
+  requests: Array.from({ length: MAX_SIGNATURE_BATCH }, () => ({
     path: '/v1/certificates',
     body: {
       uid: 'ab'.repeat(16),
@@ -45,25 +45,25 @@ export const keysignerSign: BenchRow = {
     const generator = startGenerator(bench, GENERATOR_CORE);
     const bareWork = startBareWork(bench, { core: CORE });
     const load = async (ms: number) => {
-      const report = await generator.ask({
+      const report = await generator.run({
         url: services.url('keysigner'),
         method: 'POST',
-        path: GROUP_PATH,
+        path: SIGNATURE_BATCH_PATH,
         body: GROUP,
         signers: [current],
         connections: bench.count(CONNECTIONS),
         ms: bench.ms(ms),
       });
       const { answered, perSecond } = report;
-      return { ...report, answered: GROUP_LENGTH_MAX * answered, perSecond: GROUP_LENGTH_MAX * perSecond };
+      return { ...report, answered: MAX_SIGNATURE_BATCH * answered, perSecond: MAX_SIGNATURE_BATCH * perSecond };
     };
     await load(WARM_UP_MS);
-    const meter = meterProcessors(services);
-    const figures = await alternate(bench, {
+    const meter = createCpuMeter(services);
+    const result = await compareWithBaseline(bench, {
       rounds: ROUNDS,
-      bare: async () => (await bareWork.ask({ kind: 'rsa', ms: bench.ms(SLICE_MS) })).perSecond,
+      bare: async () => (await bareWork.run({ kind: 'rsa', ms: bench.ms(SLICE_MS) })).perSecond,
       load: async () => expectOk(await meter.during(() => load(LOAD_MS))),
     });
-    return { ...figures, unit: 'signatures/s', processorMs: meter.perRequest() };
+    return { ...result, unit: 'signatures/s', processorMs: meter.perRequest() };
   },
 };

@@ -2,8 +2,8 @@
 
 import { availableParallelism } from 'node:os';
 import { deriveCredentials } from '../app/client/onepw.ts';
-import { alternate, type BenchRow, median } from './bench-row.ts';
-import { meterProcessors } from './processor-time.ts';
+import { type BenchRow, compareWithBaseline, median } from './bench-row.ts';
+import { createCpuMeter } from './processor-time.ts';
 import { startServices } from './services.ts';
 import { BENCH_PASSWORD, makeManySigners, makeSigners, type Signer } from './signers.ts';
 import { expectOk, startBareWork, startGenerator } from './workers.ts';
@@ -19,7 +19,7 @@ const CPU_ROUNDS = 5;
 
 const FLOOD = 200;
 /** The benchmark fails unless every login gets a response within this time. */
-const FLOOD_MS_MAX = 30_000;
+const FLOOD_TIMEOUT_MS = 30_000;
 const FLOOD_ROUNDS = 3;
 const CONNECTIONS = 10;
 const POLLS_PER_SECOND = 200;
@@ -33,17 +33,17 @@ export const login: BenchRow = {
     const url = services.url('webhead');
     const generator = bench.shared(startGenerator);
     const bareWork = startBareWork(bench, { threads: CORES });
-    const asked = await loginOf(url, await makeSigners(url, 1));
-    const load = (ms: number) => generator.ask({ ...asked, connections: 2 * CORES, ms: bench.ms(ms) });
+    const request = await buildLoginRequest(url, await makeSigners(url, 1));
+    const load = (ms: number) => generator.run({ ...request, connections: 2 * CORES, ms: bench.ms(ms) });
     await load(WARM_UP_MS);
     const bare = { kind: 'scrypt', ms: bench.ms(LOGIN_SLICE_MS), inFlight: 2 * CORES } as const;
-    const meter = meterProcessors(services);
-    const figures = await alternate(bench, {
+    const meter = createCpuMeter(services);
+    const result = await compareWithBaseline(bench, {
       rounds: LOGIN_ROUNDS,
-      bare: async () => (await bareWork.ask(bare)).perSecond,
+      bare: async () => (await bareWork.run(bare)).perSecond,
       load: async () => expectOk(await meter.during(() => load(LOGIN_LOAD_MS))),
     });
-    return { ...figures, unit: 'logins/s', processorMs: meter.perRequest() };
+    return { ...result, unit: 'logins/s', processorMs: meter.perRequest() };
   },
 };
 
@@ -57,25 +57,25 @@ export const loginCpu: BenchRow = {
     const url = services.url('webhead');
     const generator = bench.shared(startGenerator);
     const bareWork = startBareWork(bench, { threads: CORES });
-    const asked = await loginOf(url, await makeSigners(url, 1));
-    const load = (ms: number) => generator.ask({ ...asked, connections: CORES, ms: bench.ms(ms) });
+    const request = await buildLoginRequest(url, await makeSigners(url, 1));
+    const load = (ms: number) => generator.run({ ...request, connections: CORES, ms: bench.ms(ms) });
     await load(WARM_UP_MS);
-    const overall = meterProcessors(services);
-    const figures = await alternate(bench, {
+    const overall = createCpuMeter(services);
+    const result = await compareWithBaseline(bench, {
       rounds: CPU_ROUNDS,
-      bare: async () => (await bareWork.ask({ kind: 'scrypt', ms: bench.ms(CPU_SLICE_MS), inFlight: CORES })).cpuMs,
+      bare: async () => (await bareWork.run({ kind: 'scrypt', ms: bench.ms(CPU_SLICE_MS), inFlight: CORES })).cpuMs,
       load: async () => {
-        const meter = meterProcessors(services);
+        const meter = createCpuMeter(services);
         expectOk(await overall.during(() => meter.during(() => load(CPU_SLICE_MS))));
         return Object.values(meter.perRequest()).reduce((sum, ms) => sum + ms, 0);
       },
     });
-    return { ...figures, unit: 'ms CPU', processorMs: overall.perRequest() };
+    return { ...result, unit: 'ms CPU', processorMs: overall.perRequest() };
   },
 };
 
 /** Builds a login request for the first signer. */
-async function loginOf(url: string, [signer]: readonly Signer[]) {
+async function buildLoginRequest(url: string, [signer]: readonly Signer[]) {
   const email = signer?.email ?? '';
   const { authPW } = await deriveCredentials(email, BENCH_PASSWORD);
   const body = JSON.stringify({ email, authPW });
@@ -96,9 +96,9 @@ export const loginFlood: BenchRow = {
     const generator = bench.shared(startGenerator);
     const flooder = startGenerator(bench);
     const signers = await bench.shared(makeManySigners);
-    const logins = await loginOf(url, signers);
+    const logins = await buildLoginRequest(url, signers);
     const poll = (ms: number) =>
-      generator.ask({
+      generator.run({
         url,
         method: 'GET',
         path: '/v1/recovery_email/status',
@@ -108,7 +108,7 @@ export const loginFlood: BenchRow = {
         rate: POLLS_PER_SECOND,
       });
     // Warm up both generators and both routes first.
-    await flooder.ask({ ...logins, connections: 2 * CORES, ms: bench.ms(WARM_UP_MS) });
+    await flooder.run({ ...logins, connections: 2 * CORES, ms: bench.ms(WARM_UP_MS) });
     await poll(WARM_UP_MS);
     const flood = bench.count(FLOOD);
     const idle: number[] = [];
@@ -116,7 +116,7 @@ export const loginFlood: BenchRow = {
     for (let round = 0; round < bench.rounds(FLOOD_ROUNDS); round += 1) {
       idle.push((await poll(FLOOD_POLL_MS)).p99);
       const [{ statuses }, { p99 }] = await Promise.all([
-        flooder.ask({ ...logins, connections: flood, ms: FLOOD_MS_MAX, once: true }),
+        flooder.run({ ...logins, connections: flood, ms: FLOOD_TIMEOUT_MS, once: true }),
         poll(FLOOD_POLL_MS),
       ]);
       expectServedOrRefused(statuses, flood);

@@ -17,15 +17,15 @@ export interface LoopDelay {
  * Returns a service's event loop delay since the previous call.
  * @param withCpu also measures `longestCpu` until the next call
  */
-export function loopDelayOf({ child }: ManagedProcess, { withCpu = false } = {}): Promise<LoopDelay> {
+export function readLoopDelay({ child }: ManagedProcess, { withCpu = false } = {}): Promise<LoopDelay> {
   return new Promise((resolve) => {
     // Skip other IPC messages, such as a buffered `listening` message.
-    const take = (message: unknown) => {
+    const onMessage = (message: unknown) => {
       if (!(message instanceof Object && 'longest' in message)) return;
-      child.off('message', take);
+      child.off('message', onMessage);
       resolve(message as LoopDelay);
     };
-    child.on('message', take);
+    child.on('message', onMessage);
     child.send(withCpu ? 'loop-delay-with-cpu' : 'loop-delay');
   });
 }

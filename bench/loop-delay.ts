@@ -23,8 +23,8 @@ if (isMainThread) {
   };
   process.on('message', (message) => {
     if (message !== 'loop-delay' && message !== 'loop-delay-with-cpu') return;
-    const answer: LoopDelay = { p99: ms(delay.percentile(99)), longest: ms(delay.max), longestCpu };
-    process.send?.(answer);
+    const report: LoopDelay = { p99: ms(delay.percentile(99)), longest: ms(delay.max), longestCpu };
+    process.send?.(report);
     delay.reset();
     longestCpu = 0;
     clearInterval(cpuTimer);

@@ -5,7 +5,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { explain } from '../app/operator/explain.ts';
 import { layerLines, measureLayers } from './layers/measure.ts';
 import { type LayeredRoute, ROUTE_LAYERS } from './layers/routes.ts';
-import { linesOf, type MeasuredRow, measureRow } from './measured-row.ts';
+import { formatResult, type MeasuredRow, measureRow } from './measured-row.ts';
 import { ROWS } from './rows.ts';
 import { onWorkbench, openWorkbench } from './workbench.ts';
 
@@ -27,7 +27,7 @@ const {
 } = new Command('npm run bench --')
   .description('Runs each benchmark (row) and compares it with a baseline on this host. Close other programs first.')
   .option('--json <file>', 'also write the results to this file')
-  .option('--row <names...>', `run only these rows: ${NAMES.join(', ')}`, nameOfRow)
+  .option('--row <names...>', `run only these rows: ${NAMES.join(', ')}`, parseRowName)
   .addOption(
     new Option('--layers <routes...>', 'measure the CPU time of each layer of these routes instead')
       .choices(Object.keys(ROUTE_LAYERS))
@@ -74,7 +74,7 @@ for (const row of ROWS.filter(({ name }) => wanted.includes(name))) {
   const result = await measureRow(row, { ...options, signal, common });
   progress('');
   if (interruption.signal.aborted) break;
-  for (const line of linesOf(row, result, NAME_WIDTH)) console.log(line);
+  for (const line of formatResult(row, result, NAME_WIDTH)) console.log(line);
   measured.push(result);
   if (json !== undefined) await writeFile(json, `${JSON.stringify(measured, null, 2)}\n`);
 }
@@ -85,7 +85,7 @@ if (interruption.signal.aborted) console.error('interrupted');
 // Exit explicitly, because an aborted benchmark may still have open handles.
 process.exit(failed.length > 0 || interruption.signal.aborted ? 1 : 0);
 
-function nameOfRow(name: string, before: readonly string[] = []): readonly string[] {
+function parseRowName(name: string, before: readonly string[] = []): readonly string[] {
   if (!NAMES.includes(name)) throw new InvalidArgumentError(`one of ${NAMES.join(', ')}.`);
   return [...before, name];
 }

@@ -5,7 +5,7 @@ import type { BenchResult, BenchRow } from './bench-row.ts';
 import { onWorkbench, type WorkbenchOptions } from './workbench.ts';
 
 /** Processes with less CPU time per request are not listed. */
-const PROCESSOR_MS_MIN = 0.005;
+const MIN_CPU_MS = 0.005;
 
 export interface MeasuredRow {
   readonly name: string;
@@ -29,8 +29,8 @@ export async function measureRow(row: BenchRow, options: WorkbenchOptions): Prom
     const { value, unit, limit, ratio, details = [], processorMs } = await onWorkbench(options, row.run);
     if (!Number.isFinite(ratio)) throw new Error(`a ratio must be a number, got ${value} / ${limit}`);
     const pass = atMost ? ratio <= bar : ratio >= bar;
-    const figures = { value, unit, limit, ratio, bar, pass: options.isBrief ? null : pass, details };
-    return { name, ...figures, ...(processorMs === undefined ? {} : { processorMs }) };
+    const result = { value, unit, limit, ratio, bar, pass: options.isBrief ? null : pass, details };
+    return { name, ...result, ...(processorMs === undefined ? {} : { processorMs }) };
   } catch (error) {
     const none = { value: null, unit: null, limit: null, ratio: null };
     return { name, ...none, bar, pass: false, details: [], error: explain(error) };
@@ -38,7 +38,11 @@ export async function measureRow(row: BenchRow, options: WorkbenchOptions): Prom
 }
 
 /** Formats a result as one line, followed by its details. */
-export function linesOf({ atMost = false }: BenchRow, measured: MeasuredRow, nameWidth: number): readonly string[] {
+export function formatResult(
+  { atMost = false }: BenchRow,
+  measured: MeasuredRow,
+  nameWidth: number,
+): readonly string[] {
   const { value, unit, limit, ratio, bar, pass, details, processorMs = {}, error } = measured;
   const name = measured.name.padEnd(nameWidth);
   if (error !== undefined) return [`${name} FAILED: ${error.replaceAll('\n', '\n  ')}`];
@@ -51,7 +55,7 @@ export function linesOf({ atMost = false }: BenchRow, measured: MeasuredRow, nam
   ];
   const judgement = pass === null ? 'not checked' : pass ? 'pass' : 'MISSED';
   const processes = Object.entries(processorMs)
-    .filter(([, ms]) => ms >= PROCESSOR_MS_MIN)
+    .filter(([, ms]) => ms >= MIN_CPU_MS)
     .map(([process, ms]) => `${process} ${ms.toFixed(2)} ms`);
   return [
     `${columns.join(' ')}  target ${atMost ? '<=' : '>='} ${bar}  ${judgement}`,

@@ -17,9 +17,9 @@ export const pagesSize: BenchRow = {
   atMost: true,
   missing,
   run: async (bench) => {
-    const [answers = []] = await openAnew(bench, { rounds: 1, open: sizesOf });
-    const value = answers.reduce((sum, { bytes }) => sum + bytes, 0) / 1000;
-    const details = answers.map(({ path, bytes }) => `${path}: ${(bytes / 1000).toFixed(1)} kB`);
+    const [responses = []] = await measureColdLoads(bench, { rounds: 1, open: sizesOf });
+    const value = responses.reduce((sum, { bytes }) => sum + bytes, 0) / 1000;
+    const details = responses.map(({ path, bytes }) => `${path}: ${(bytes / 1000).toFixed(1)} kB`);
     return { value, limit: 1, ratio: value, unit: 'kB', details };
   },
 };
@@ -31,7 +31,7 @@ export const pagesReady: BenchRow = {
   atMost: true,
   missing,
   run: async (bench) => {
-    const times = await openAnew(bench, { rounds: bench.rounds(ROUNDS), open: readyMsOf });
+    const times = await measureColdLoads(bench, { rounds: bench.rounds(ROUNDS), open: readyMsOf });
     const value = median(times);
     const details = [`slowest of ${times.length}: ${Math.max(...times).toFixed(1)} ms`];
     return { value, limit: 1, ratio: value, unit: 'ms', details };
@@ -39,19 +39,19 @@ export const pagesReady: BenchRow = {
 };
 
 /** Opens the page `rounds` times, each in a fresh browser context. @returns each round's measurement */
-async function openAnew<Seen>(
+async function measureColdLoads<Sample>(
   bench: Workbench,
-  { rounds, open }: { readonly rounds: number; readonly open: (page: Page, url: string) => Promise<Seen> },
-): Promise<Seen[]> {
+  { rounds, open }: { readonly rounds: number; readonly open: (page: Page, url: string) => Promise<Sample> },
+): Promise<Sample[]> {
   const services = await bench.shared(startServices);
   const browser = await bench.shared(openBrowser);
-  const seen: Seen[] = [];
+  const samples: Sample[] = [];
   for (let round = 0; round < rounds; round += 1) {
     const context = await browser.newContext();
-    seen.push(await open(await context.newPage(), `${services.url('webhead')}/pages/`));
+    samples.push(await open(await context.newPage(), `${services.url('webhead')}/pages/`));
     await context.close();
   }
-  return seen;
+  return samples;
 }
 
 async function openBrowser(bench: Workbench): Promise<Browser> {

@@ -4,7 +4,7 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
-import { processesBelow } from '../test/support/processes.ts';
+import { descendantProcesses } from '../test/support/processes.ts';
 import type { Workbench } from './workbench.ts';
 
 const OUTPUT_TAIL_BYTES_MAX = 2000;
@@ -66,7 +66,7 @@ function startProcess(bench: Workbench, start: (output: number) => ChildProcess)
   const output = openSync(join(bench.folder, `${crypto.randomUUID()}.log`), 'a+');
   const child = start(output);
   child.once('error', bench.fail);
-  const end = () => endTree(child);
+  const end = () => killTree(child);
   bench.atEnd(async () => {
     await end();
     closeSync(output);
@@ -75,17 +75,17 @@ function startProcess(bench: Workbench, start: (output: number) => ChildProcess)
 }
 
 /** Kills a process and its descendants with SIGKILL. */
-async function endTree(child: ChildProcess): Promise<void> {
+async function killTree(child: ChildProcess): Promise<void> {
   if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
   // Listen first: a signal to the process group may kill the child while its descendants are being listed.
   const ended = once(child, 'exit');
-  const below = await processesBelow(child.pid);
+  const below = await descendantProcesses(child.pid);
   child.kill('SIGKILL');
-  for (const { pid } of below) killIfThere(pid);
+  for (const { pid } of below) killIfRunning(pid);
   await ended;
 }
 
-function killIfThere(pid: number): void {
+function killIfRunning(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL');
   } catch (error) {

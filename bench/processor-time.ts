@@ -4,7 +4,7 @@
  */
 
 import { readFile } from 'node:fs/promises';
-import { processesBelow } from '../test/support/processes.ts';
+import { descendantProcesses } from '../test/support/processes.ts';
 import type { Services } from './services.ts';
 
 /** `/proc` reports CPU time in ticks of 10 ms. */
@@ -14,26 +14,26 @@ const UTIME = 11;
 const STIME = 12;
 const STRETCHER = /\bstretcher\.js\b/;
 
-export interface ProcessorMeter {
+export interface CpuMeter {
   /** Runs a load, and accumulates its CPU time and response count. */
   during<Report extends { readonly answered: number }>(load: () => Promise<Report>): Promise<Report>;
   /** CPU ms per request by role, over all loads. The password hashing process is listed separately as `stretcher`. */
   perRequest(): Readonly<Record<string, number>>;
 }
 
-export function meterProcessors(services: Services): ProcessorMeter {
-  const taken = new Map<string, number>();
+export function createCpuMeter(services: Services): CpuMeter {
+  const cpuMsByRole = new Map<string, number>();
   let answered = 0;
   return {
     during: async (load) => {
       const before = await timesOf(services);
       const report = await load();
       for (const [name, ms] of await timesOf(services))
-        taken.set(name, (taken.get(name) ?? 0) + ms - (before.get(name) ?? 0));
+        cpuMsByRole.set(name, (cpuMsByRole.get(name) ?? 0) + ms - (before.get(name) ?? 0));
       answered += report.answered;
       return report;
     },
-    perRequest: () => Object.fromEntries([...taken].map(([name, ms]) => [name, ms / answered])),
+    perRequest: () => Object.fromEntries([...cpuMsByRole].map(([name, ms]) => [name, ms / answered])),
   };
 }
 
@@ -42,7 +42,7 @@ async function timesOf({ roles, process }: Services): Promise<ReadonlyMap<string
   const times = new Map<string, number>();
   for (const role of roles) {
     const { pid } = process(role);
-    for (const one of [{ pid, command: '' }, ...(await processesBelow(pid))]) {
+    for (const one of [{ pid, command: '' }, ...(await descendantProcesses(pid))]) {
       const name = STRETCHER.test(one.command) ? 'stretcher' : role;
       times.set(name, (times.get(name) ?? 0) + (await cpuTimeOf(one.pid)));
     }

@@ -26,7 +26,7 @@ import {
 } from './token/rows.ts';
 
 /** Benchmarks that need Cassandra. They run last, because the cluster keeps running and would slow down the others. */
-export const RING_ROWS: readonly BenchRow[] = [ringReady, cassandraStatusPoll, cassandraCreate];
+export const CASSANDRA_ROWS: readonly BenchRow[] = [ringReady, cassandraStatusPoll, cassandraCreate];
 
 export const ROWS: readonly BenchRow[] = [
   keysignerSign,
@@ -62,5 +62,5 @@ export const ROWS: readonly BenchRow[] = [
   synthCold,
   synthValidated,
   synthApp,
-  ...RING_ROWS,
+  ...CASSANDRA_ROWS,
 ];

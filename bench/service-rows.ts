@@ -2,9 +2,9 @@
 
 import { availableParallelism } from 'node:os';
 import { SYNC_SCOPE } from '../app/oauth/scopes.ts';
-import { alternate, type BenchResult, type BenchRow } from './bench-row.ts';
+import { type BenchResult, type BenchRow, compareWithBaseline } from './bench-row.ts';
 import type { Load } from './generator.ts';
-import { meterProcessors } from './processor-time.ts';
+import { createCpuMeter } from './processor-time.ts';
 import { startServices } from './services.ts';
 import { makeManySigners } from './signers.ts';
 import type { Workbench } from './workbench.ts';
@@ -32,8 +32,8 @@ export const signEndToEnd: BenchRow = {
   name: 'sign.end-to-end',
   bar: 0.48,
   run: async (bench) => {
-    const figures = await againstSignatures(bench, { path: '/v1/certificate/sign', body: SIGN_BODY });
-    return { ...figures, unit: 'certificates/s' };
+    const result = await againstSignatures(bench, { path: '/v1/certificate/sign', body: SIGN_BODY });
+    return { ...result, unit: 'certificates/s' };
   },
 };
 
@@ -41,8 +41,8 @@ export const oauthToken: BenchRow = {
   name: 'oauth.token',
   bar: 0.35,
   run: async (bench) => {
-    const figures = await againstSignatures(bench, { path: '/v1/oauth/token', body: TOKEN_BODY });
-    return { ...figures, unit: 'tokens/s' };
+    const result = await againstSignatures(bench, { path: '/v1/oauth/token', body: TOKEN_BODY });
+    return { ...result, unit: 'tokens/s' };
   },
 };
 
@@ -51,7 +51,7 @@ const startBareWorkOnAllCores = (bench: Workbench) => Array.from({ length: CORES
 /** Compares a signing route with raw RSA signing, both on all cores. */
 async function againstSignatures(
   bench: Workbench,
-  asked: { readonly path: string; readonly body: string },
+  request: { readonly path: string; readonly body: string },
 ): Promise<Omit<BenchResult, 'unit'>> {
   const services = await bench.shared(startServices);
   const url = services.url('webhead');
@@ -59,15 +59,22 @@ async function againstSignatures(
   const bareWork = bench.shared(startBareWorkOnAllCores);
   const signers = await bench.shared(makeManySigners);
   const load = (ms: number) =>
-    generator.ask({ ...asked, url, method: 'POST', signers, connections: bench.count(CONNECTIONS), ms: bench.ms(ms) });
+    generator.run({
+      ...request,
+      url,
+      method: 'POST',
+      signers,
+      connections: bench.count(CONNECTIONS),
+      ms: bench.ms(ms),
+    });
   await load(WARM_UP_MS);
-  const meter = meterProcessors(services);
-  const figures = await alternate(bench, {
+  const meter = createCpuMeter(services);
+  const result = await compareWithBaseline(bench, {
     rounds: ROUNDS,
     bare: () => rateOfAll(bareWork, { kind: 'rsa', ms: bench.ms(SLICE_MS) }),
     load: async () => expectOk(await meter.during(() => load(LOAD_MS))),
   });
-  return { ...figures, processorMs: meter.perRequest() };
+  return { ...result, processorMs: meter.perRequest() };
 }
 
 /** Compares certificate signing with two minimal Node services that have no accounts, authentication or rate limits. */
@@ -75,10 +82,10 @@ export const signVsServices: BenchRow = {
   name: 'sign.vs-services',
   bar: 0.8,
   run: async (bench) => {
-    const { url: bareUrl } = await startBareSigning(bench).ask({});
-    const asked = { method: 'POST', path: '/v1/certificate/sign', body: SIGN_BODY } as const;
-    const figures = await againstService(bench, { ...asked, bareUrl });
-    return { ...figures, unit: 'certificates/s' };
+    const { url: bareUrl } = await startBareSigning(bench).run({});
+    const request = { method: 'POST', path: '/v1/certificate/sign', body: SIGN_BODY } as const;
+    const result = await againstService(bench, { ...request, bareUrl });
+    return { ...result, unit: 'certificates/s' };
   },
 };
 
@@ -86,30 +93,30 @@ export const statusPoll: BenchRow = {
   name: 'status.poll',
   bar: 0.45,
   run: async (bench) => {
-    const { url: bareUrl } = await startBareRoute(bench).ask({});
-    const figures = await againstService(bench, { method: 'GET', path: '/v1/recovery_email/status', bareUrl });
-    return { ...figures, unit: 'polls/s' };
+    const { url: bareUrl } = await startBareRoute(bench).run({});
+    const result = await againstService(bench, { method: 'GET', path: '/v1/recovery_email/status', bareUrl });
+    return { ...result, unit: 'polls/s' };
   },
 };
 
 /** Compares an authenticated route with the same requests to a baseline server. */
 async function againstService(
   bench: Workbench,
-  { bareUrl, ...asked }: Pick<Load, 'method' | 'path' | 'body'> & { readonly bareUrl: string },
+  { bareUrl, ...request }: Pick<Load, 'method' | 'path' | 'body'> & { readonly bareUrl: string },
 ): Promise<Omit<BenchResult, 'unit'>> {
   const services = await bench.shared(startServices);
   const generator = bench.shared(startGenerator);
   const signers = await bench.shared(makeManySigners);
-  const ask = (url: string, ms: number) =>
-    generator.ask({ ...asked, url, signers, connections: bench.count(CONNECTIONS), ms: bench.ms(ms) });
+  const runLoad = (url: string, ms: number) =>
+    generator.run({ ...request, url, signers, connections: bench.count(CONNECTIONS), ms: bench.ms(ms) });
   const url = services.url('webhead');
-  await ask(bareUrl, WARM_UP_MS);
-  await ask(url, WARM_UP_MS);
-  const meter = meterProcessors(services);
-  const figures = await alternate(bench, {
+  await runLoad(bareUrl, WARM_UP_MS);
+  await runLoad(url, WARM_UP_MS);
+  const meter = createCpuMeter(services);
+  const result = await compareWithBaseline(bench, {
     rounds: ROUNDS,
-    bare: async () => expectOk(await ask(bareUrl, SLICE_MS)),
-    load: async () => expectOk(await meter.during(() => ask(url, LOAD_MS))),
+    bare: async () => expectOk(await runLoad(bareUrl, SLICE_MS)),
+    load: async () => expectOk(await meter.during(() => runLoad(url, LOAD_MS))),
   });
-  return { ...figures, processorMs: meter.perRequest() };
+  return { ...result, processorMs: meter.perRequest() };
 }

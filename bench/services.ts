@@ -3,11 +3,11 @@
 import { get } from 'node:http';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { type DataFolder, openDataFolder, secureStorageNode } from '../app/box/data-folder.ts';
+import { type DataFolder, ensureStorageNodeSecret, openDataFolder } from '../app/box/data-folder.ts';
 import { readBox } from '../app/box/options.ts';
 import { storageNodeOf } from '../app/box/own-storage.ts';
 import { findPorts } from '../app/box/ports.ts';
-import type { RingAccess } from '../app/box/ring/ring.ts';
+import type { CassandraConnection } from '../app/box/ring/ring.ts';
 import { forkRole } from '../app/box/role-process.ts';
 import { planBox, type Role } from '../app/box/roles.ts';
 import { buildRelease } from '../tools/release.ts';
@@ -15,9 +15,9 @@ import { bindToCore, COMPILE_CACHE, type ManagedProcess, manageProcess } from '.
 import type { Workbench } from './workbench.ts';
 
 const ROOT = process.cwd();
-const READY_MS_MAX = 60_000;
-const ASK_EVERY_MS = 50;
-const ASK_MS_MAX = 5000;
+const READY_TIMEOUT_MS = 60_000;
+const POLL_INTERVAL_MS = 50;
+const PROBE_TIMEOUT_MS = 5000;
 /** The roles that the accounts API needs. */
 const ACCOUNT_ROLES: readonly Role['name'][] = ['mail-sink', 'keysigner', 'dbwriter', 'webhead'];
 
@@ -31,7 +31,7 @@ interface ServicesOptions {
   /** Overrides for the box's settings. */
   readonly changes?: Readonly<Record<string, string>>;
   /** The Cassandra cluster to use. @default SQLite */
-  readonly ring?: RingAccess;
+  readonly ring?: CassandraConnection;
   /** Pins the services to this core. @default all cores */
   readonly core?: number | undefined;
   /** A module to preload into each service, relative to the project root. */
@@ -71,7 +71,7 @@ export async function startServices(bench: Workbench, options: ServicesOptions =
     tokenserver: 0,
     syncstorage: roles.includes('syncstorage') ? 0 : undefined,
   });
-  await secureStorageNode(data, storageNodeOf(config, ports.syncstorage));
+  await ensureStorageNodeSecret(data, storageNodeOf(config, ports.syncstorage));
   const release = buildRelease({ root: ROOT, releases: join(ROOT, 'dist') }).folder;
   const plan = planBox(config, { ports, data, release, ring });
   // The services' temporary files are deleted with the benchmark's directory.
@@ -86,7 +86,7 @@ export async function startServices(bench: Workbench, options: ServicesOptions =
       return { ...role, kept: manageProcess(bench, role.name, start) };
     });
   for (const role of started) {
-    await serving(role);
+    await waitUntilHealthy(role);
     if (core !== undefined) bindToCore(role.kept, core);
   }
   const roleOf = (name: Role['name']) => {
@@ -102,17 +102,17 @@ export async function startServices(bench: Workbench, options: ServicesOptions =
   };
 }
 
-async function serving({ name, heartbeatUrl, kept }: Role & { readonly kept: ManagedProcess }): Promise<void> {
-  const deadline = Date.now() + READY_MS_MAX;
+async function waitUntilHealthy({ name, heartbeatUrl, kept }: Role & { readonly kept: ManagedProcess }): Promise<void> {
+  const deadline = Date.now() + READY_TIMEOUT_MS;
   while (!(await isServing(heartbeatUrl))) {
     if (Date.now() > deadline) throw new Error(`${name} did not become healthy${kept.outputTail()}`);
-    await wait(ASK_EVERY_MS);
+    await wait(POLL_INTERVAL_MS);
   }
 }
 
 function isServing(url: string): Promise<boolean> {
   return new Promise((resolve) => {
-    const request = get(url, { agent: false, timeout: ASK_MS_MAX }, (response) => {
+    const request = get(url, { agent: false, timeout: PROBE_TIMEOUT_MS }, (response) => {
       response.resume();
       resolve(response.statusCode === 200);
     });

@@ -9,7 +9,7 @@ import { startServices } from './services.ts';
 import type { Workbench } from './workbench.ts';
 
 /** Enough accounts to stay below the per-account rate limits. */
-const MANY = 40;
+const SIGNER_COUNT = 40;
 const SIGNERS_AT_ONCE = 4;
 const TRIES_MAX = 10;
 const TRY_AGAIN_MS = 1000;
@@ -25,7 +25,7 @@ export interface Signer {
 /** Creates enough accounts for a throughput benchmark. */
 export async function makeManySigners(bench: Workbench): Promise<readonly Signer[]> {
   const services = await bench.shared(startServices);
-  return makeSigners(services.url('webhead'), bench.count(MANY));
+  return makeSigners(services.url('webhead'), bench.count(SIGNER_COUNT));
 }
 
 /** Creates verified accounts, a few at a time. */

@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { alternate, type BenchResult, type BenchRow } from './bench-row.ts';
+import { type BenchResult, type BenchRow, compareWithBaseline } from './bench-row.ts';
 import { timeCommand } from './processes.ts';
 import type { Workbench } from './workbench.ts';
 
@@ -36,7 +36,7 @@ export const synthApp: BenchRow = {
     };
     // Builds the bundle and the release, and warms the compile cache.
     if (!bench.isBrief || !existsSync(BUNDLE)) await synthesize(bench, WITHOUT_VALIDATION);
-    const figures = await alternate(bench, {
+    const result = await compareWithBaseline(bench, {
       rounds: ROUNDS,
       bare: () => timeCommand(bench, [process.execPath, '--eval', LIBRARY], COMPILE_CACHE),
       load: async () => {
@@ -44,7 +44,7 @@ export const synthApp: BenchRow = {
         return timeCommand(bench, [process.execPath, BUNDLE], environment);
       },
     });
-    return { ...figures, unit: 'ms' };
+    return { ...result, unit: 'ms' };
   },
 };
 
@@ -67,12 +67,12 @@ function againstCommandLine(name: string, bar: number, environment: Readonly<Rec
 const synthesizeBriefly = (bench: Workbench) => timeSynth(bench, WITHOUT_VALIDATION);
 
 async function timeSynth(bench: Workbench, environment: Readonly<Record<string, string>>): Promise<BenchResult> {
-  const figures = await alternate(bench, {
+  const result = await compareWithBaseline(bench, {
     rounds: ROUNDS,
     bare: () => timeCommand(bench, ['npx', 'cdk', '--version'], {}),
     load: () => synthesize(bench, environment),
   });
-  return { ...figures, unit: 'ms' };
+  return { ...result, unit: 'ms' };
 }
 
 /** @returns the duration in ms */

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 /** Longer than any benchmark, including one that downloads and starts Cassandra. */
-const ROW_MS_MAX = 1_200_000;
+const ROW_TIMEOUT_MS = 1_200_000;
 /** The measurement time in a brief run: just enough to compute a rate. */
 const BRIEF_MS = 50;
 const BRIEF_COUNT = 4;
@@ -17,15 +17,15 @@ export interface Workbench {
   readonly isBrief: boolean;
   progress(text: string): void;
   /** Returns the duration, capped in a brief run. */
-  ms(whole: number): number;
+  ms(full: number): number;
   /** Returns the count of accounts, users or files, capped in a brief run. */
-  count(whole: number): number;
-  rounds(whole: number): number;
+  count(full: number): number;
+  rounds(full: number): number;
   /**
    * Creates a resource once per `make` function. In a brief run, later benchmarks reuse it to save startup time. In a
    * full run, each benchmark gets its own so that they do not interfere.
    */
-  shared<Thing>(make: (bench: Workbench) => Thing): Thing;
+  shared<Resource>(make: (bench: Workbench) => Resource): Resource;
   /** Registers a cleanup. Cleanups run in reverse order, or immediately if the benchmark has already finished. */
   atEnd(close: () => unknown): void;
   /** Fails the benchmark immediately. */
@@ -54,7 +54,10 @@ export async function onWorkbench<Result>(
   run: (bench: Workbench) => Promise<Result>,
 ): Promise<Result> {
   const { bench, failed, close } = await openWorkbench(options);
-  const timer = setTimeout(() => bench.fail(new Error(`timed out after ${ROW_MS_MAX / 60_000} minutes`)), ROW_MS_MAX);
+  const timer = setTimeout(
+    () => bench.fail(new Error(`timed out after ${ROW_TIMEOUT_MS / 60_000} minutes`)),
+    ROW_TIMEOUT_MS,
+  );
   try {
     return await Promise.race([run(bench), failed, ...(options.common === undefined ? [] : [options.common.failed])]);
   } finally {
@@ -67,8 +70,8 @@ export async function onWorkbench<Result>(
 export async function openWorkbench({ isBrief, progress, signal, common }: WorkbenchOptions): Promise<OpenWorkbench> {
   const folder = await mkdtemp(join(tmpdir(), 'picl-idp-bench-'));
   const closers: (() => unknown)[] = [];
-  const things = new Map<unknown, unknown>();
-  let isOver = false;
+  const resources = new Map<unknown, unknown>();
+  let isClosed = false;
   const { promise: failed, reject: fail } = Promise.withResolvers<never>();
   // Avoid an unhandled rejection while nothing awaits the promise.
   failed.catch(() => undefined);
@@ -78,19 +81,19 @@ export async function openWorkbench({ isBrief, progress, signal, common }: Workb
     folder,
     isBrief,
     progress,
-    ms: (whole) => (isBrief ? Math.min(whole, BRIEF_MS) : whole),
-    count: (whole) => (isBrief ? Math.min(whole, BRIEF_COUNT) : whole),
-    rounds: (whole) => (isBrief ? 1 : whole),
-    shared: <Thing>(make: (bench: Workbench) => Thing) => {
+    ms: (full) => (isBrief ? Math.min(full, BRIEF_MS) : full),
+    count: (full) => (isBrief ? Math.min(full, BRIEF_COUNT) : full),
+    rounds: (full) => (isBrief ? 1 : full),
+    shared: <Resource>(make: (bench: Workbench) => Resource) => {
       if (common !== undefined) return common.bench.shared(make);
-      if (!things.has(make)) things.set(make, make(bench));
-      return things.get(make) as Thing;
+      if (!resources.has(make)) resources.set(make, make(bench));
+      return resources.get(make) as Resource;
     },
-    atEnd: (close) => void (isOver ? close() : closers.push(close)),
+    atEnd: (close) => void (isClosed ? close() : closers.push(close)),
     fail,
   };
   const close = async () => {
-    isOver = true;
+    isClosed = true;
     signal.removeEventListener('abort', interrupt);
     for (const closeOne of closers.reverse()) await closeOne();
     await rm(folder, { recursive: true, force: true, maxRetries: 3 });

@@ -9,7 +9,7 @@ import type { LayeredServer } from './layers/server.ts';
 import type { BareLines } from './logs/bare-lines.ts';
 import type { LogLoad, LogLoadReport } from './logs/log-load.ts';
 import { bindToCore, COMPILE_CACHE, manageProcess } from './processes.ts';
-import type { BareRingWork } from './ring/bare-ring.ts';
+import type { BareCassandraWork } from './ring/bare-ring.ts';
 import type { CreateLoad } from './ring/create-load.ts';
 import type { BareStorageWork } from './storage/bare-sqlite.ts';
 import type { Verification } from './token/bare-verification.ts';
@@ -17,7 +17,7 @@ import type { Workbench } from './workbench.ts';
 
 interface Worker<Request, Report> {
   readonly pid: number;
-  ask(request: Request): Promise<Report>;
+  run(request: Request): Promise<Report>;
 }
 
 interface Rate {
@@ -47,7 +47,7 @@ function startWorker<Request extends object, Report>(
   return {
     pid: worker.pid,
     // Never settles if the worker exits, but that exit fails the benchmark.
-    ask: (request) =>
+    run: (request) =>
       new Promise((resolve) => {
         worker.child.once('message', (report) => resolve(report as Report));
         worker.child.send(request);
@@ -75,13 +75,14 @@ export const startBareLines = (bench: Workbench, core: number) =>
   startWorker<BareLines, Rate>(bench, 'logs/bare-lines.ts', { core });
 export const startLogLoad = (bench: Workbench, core: number) =>
   startWorker<LogLoad, LogLoadReport>(bench, 'logs/log-load.ts', { core });
-export const startBareRing = (bench: Workbench) => startWorker<BareRingWork, Rate>(bench, 'ring/bare-ring.ts');
+export const startBareCassandra = (bench: Workbench) =>
+  startWorker<BareCassandraWork, Rate>(bench, 'ring/bare-ring.ts');
 export const startCreateLoad = (bench: Workbench) =>
   startWorker<CreateLoad, Rate & { readonly answered: number }>(bench, 'ring/create-load.ts');
 
 /** Runs the request on all workers concurrently and sums their rates. */
 export async function rateOfAll<Request>(workers: readonly Worker<Request, Rate>[], request: Request): Promise<number> {
-  const reports = await Promise.all(workers.map((worker) => worker.ask(request)));
+  const reports = await Promise.all(workers.map((worker) => worker.run(request)));
   return reports.reduce((sum, { perSecond }) => sum + perSecond, 0);
 }
 

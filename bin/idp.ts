@@ -6,10 +6,10 @@
 
 import { createTopology } from '../lib/stacks/topology.ts';
 import { loadEnvironments } from '../regions/environments.ts';
-import { reportFaults } from '../tools/report-faults.ts';
+import { reportConfigErrors } from '../tools/report-faults.ts';
 import { synthesize } from './synthesize.ts';
 
-void reportFaults(() => {
+void reportConfigErrors(() => {
   // Validate the environments before building the release, so that errors appear immediately.
   const environments = loadEnvironments();
   return synthesize((app, release) => createTopology(app, environments, release));

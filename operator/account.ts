@@ -7,14 +7,14 @@ export class WrongAccount extends Error {
   override readonly name = 'WrongAccount';
 }
 
-interface AccountPlace {
+interface AccountAndRegion {
   readonly account: string;
   /** The region of the STS endpoint to call. */
   readonly region: string;
 }
 
 /** @throws WrongAccount when the credentials of this process do not belong to the account. */
-export async function requireAccount({ account, region }: AccountPlace): Promise<void> {
+export async function requireAccount({ account, region }: AccountAndRegion): Promise<void> {
   const { GetCallerIdentityCommand, STSClient } = (await import('@aws-sdk/client-sts')).default;
   await using(new STSClient({ region }), async (client) => {
     const identity = await client.send(new GetCallerIdentityCommand(), bounded()).catch((cause: unknown) => {

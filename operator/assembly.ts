@@ -96,12 +96,12 @@ export function readAssembly(folder: string): readonly AssembledStack[] {
   const stacks = Object.entries(artifacts).filter(([, { type }]) => type === STACK_TYPE);
   const stackIds = new Set(stacks.map(([id]) => id));
   return stacks.map(([id, artifact]) => {
-    const { environment, dependencies, properties } = checked(stackArtifact, artifact, `${id} in ${MANIFEST}`);
+    const { environment, dependencies, properties } = validate(stackArtifact, artifact, `${id} in ${MANIFEST}`);
     const [, account = '', region = ''] = /^aws:\/\/(\d{12})\/(.+)$/.exec(environment) ?? [];
     const name = properties.stackName ?? id;
     return {
       name,
-      ...partsOfName(name, region),
+      ...parseStackName(name, region),
       account,
       region,
       dependencies: dependencies.filter((dependency) => stackIds.has(dependency)),
@@ -125,7 +125,10 @@ export function stacksOf(stacks: readonly AssembledStack[], environment: string)
 }
 
 /** Returns the account and region of the first stack. */
-export function placeOf(stacks: readonly AssembledStack[]): { readonly account: string; readonly region: string } {
+export function accountAndRegionOf(stacks: readonly AssembledStack[]): {
+  readonly account: string;
+  readonly region: string;
+} {
   const [first] = stacks;
   if (first === undefined) throw new RangeError('an environment has at least one stack');
   return { account: first.account, region: first.region };
@@ -150,7 +153,7 @@ export function resourcesByKey(
   stacks: readonly AssembledStack[],
   ...types: readonly string[]
 ): ReadonlyMap<string, StackResource> {
-  return new Map(resourcesOf(stacks, ...types).map((place) => [keyOf(place), place]));
+  return new Map(resourcesOf(stacks, ...types).map((entry) => [keyOf(entry), entry]));
 }
 
 /** Whether the resource is retained when it is removed from its stack. */
@@ -160,32 +163,32 @@ export function isRetained({ DeletionPolicy: policy }: Resource): boolean {
 
 /** Returns the logical id that a `Ref` or `Fn::GetAtt` points to. */
 export function referredId(value: TemplateValue | undefined): string | undefined {
-  const { Ref: ref, 'Fn::GetAtt': attribute } = members(value);
+  const { Ref: ref, 'Fn::GetAtt': attribute } = asObject(value);
   if (typeof ref === 'string') return ref;
   const [id] = Array.isArray(attribute) ? attribute : String(attribute ?? '').split('.');
   return typeof id === 'string' && id !== '' ? id : undefined;
 }
 
 /** Returns the value if it is an object, otherwise `{}`. */
-export function members(value: TemplateValue | undefined): Properties {
+export function asObject(value: TemplateValue | undefined): Properties {
   return typeof value === 'object' && value !== null && !Array.isArray(value) ? (value as Properties) : {};
 }
 
 /** Returns the value if it is an array, otherwise `[]`. */
-export function items(value: TemplateValue | undefined): readonly TemplateValue[] {
+export function asArray(value: TemplateValue | undefined): readonly TemplateValue[] {
   return Array.isArray(value) ? value : [];
 }
 
 /** The literal value of a resource's tag. */
 export function tagOf({ Properties: properties }: Pick<Resource, 'Properties'>, key: string): string | undefined {
-  const tag = items(properties?.['Tags'])
-    .map(members)
+  const tag = asArray(properties?.['Tags'])
+    .map(asObject)
     .find((one) => one['Key'] === key);
   return typeof tag?.['Value'] === 'string' ? tag['Value'] : undefined;
 }
 
 /** Splits `<environment>-<region>-<layer>`; other names belong to no environment. */
-function partsOfName(name: string, region: string): Pick<AssembledStack, 'environment' | 'layer'> {
+function parseStackName(name: string, region: string): Pick<AssembledStack, 'environment' | 'layer'> {
   const middle = `-${region}-`;
   const at = name.indexOf(middle);
   if (at <= 0) return { environment: undefined, layer: undefined };
@@ -223,12 +226,12 @@ function readJson<Schema extends z.ZodType>(folder: string, file: string, schema
       cause,
     });
   }
-  return checked(schema, value, path);
+  return validate(schema, value, path);
 }
 
-function checked<Schema extends z.ZodType>(schema: Schema, value: unknown, what: string): z.infer<Schema> {
+function validate<Schema extends z.ZodType>(schema: Schema, value: unknown, what: string): z.infer<Schema> {
   const parsed = schema.safeParse(value);
   if (parsed.success) return parsed.data;
-  const faults = parsed.error.issues.map(({ path, message }) => `${path.join('.') || '(root)'}: ${message}`);
-  throw new AssemblyRefused(`assembly: ${what} is malformed: ${faults.join('; ')}`);
+  const errors = parsed.error.issues.map(({ path, message }) => `${path.join('.') || '(root)'}: ${message}`);
+  throw new AssemblyRefused(`assembly: ${what} is malformed: ${errors.join('; ')}`);
 }

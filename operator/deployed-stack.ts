@@ -17,13 +17,13 @@ export async function physicalIds(
       }
     }
   } catch (error) {
-    if (isAbsent(error)) return new Map();
+    if (isStackNotFound(error)) return new Map();
     throw error;
   }
   return ids;
 }
 
 /** Whether the error means that the stack does not exist. CloudFormation has no dedicated error code for that. */
-export function isAbsent(error: unknown): boolean {
+export function isStackNotFound(error: unknown): boolean {
   return error instanceof Error && error.name === 'ValidationError' && error.message.includes('does not exist');
 }

@@ -9,17 +9,17 @@ import { bounded } from '../app/operator/aws.ts';
 const SERVICE = /\.guardduty-data(-fips)?$/;
 const GROUP_PREFIX = 'GuardDutyManagedSecurityGroup-';
 
-export interface GuardDutyParts {
+export interface GuardDutyResources {
   readonly endpointIds: readonly string[];
   readonly groupIds: readonly string[];
 }
 
-export async function findGuardDuty(client: EC2Client, vpcId: string): Promise<GuardDutyParts> {
+export async function findGuardDuty(client: EC2Client, vpcId: string): Promise<GuardDutyResources> {
   const { DescribeSecurityGroupsCommand, DescribeVpcEndpointsCommand } = (await import('@aws-sdk/client-ec2')).default;
-  const ofNetwork = { Filters: [{ Name: 'vpc-id', Values: [vpcId] }] };
+  const vpcFilter = { Filters: [{ Name: 'vpc-id', Values: [vpcId] }] };
   const [{ VpcEndpoints: endpoints = [] }, { SecurityGroups: groups = [] }] = await Promise.all([
-    client.send(new DescribeVpcEndpointsCommand(ofNetwork), bounded()),
-    client.send(new DescribeSecurityGroupsCommand(ofNetwork), bounded()),
+    client.send(new DescribeVpcEndpointsCommand(vpcFilter), bounded()),
+    client.send(new DescribeSecurityGroupsCommand(vpcFilter), bounded()),
   ]);
   return {
     endpointIds: endpoints

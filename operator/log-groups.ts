@@ -4,7 +4,7 @@
 
 import type { CloudWatchLogsClient } from '@aws-sdk/client-cloudwatch-logs';
 import { bounded } from '../app/operator/aws.ts';
-import { type AssembledStack, items, members, resourcesOf, type TemplateValue } from './assembly.ts';
+import { type AssembledStack, asArray, asObject, resourcesOf, type TemplateValue } from './assembly.ts';
 
 /** A log group's full name (`isWhole`), or its prefix if each stack generates a new suffix. */
 export interface LogGroupName {
@@ -19,7 +19,7 @@ export function logGroupNames(stacks: readonly AssembledStack[]): readonly LogGr
 }
 
 /** Lists the existing log groups that match a name or prefix. */
-export async function standingLogGroups(
+export async function existingLogGroups(
   client: CloudWatchLogsClient,
   { text, isWhole }: LogGroupName,
 ): Promise<readonly string[]> {
@@ -31,7 +31,7 @@ export async function standingLogGroups(
 
 function nameOf(value: TemplateValue | undefined): readonly LogGroupName[] {
   if (typeof value === 'string') return [{ text: value, isWhole: true }];
-  const [, parts] = items(members(value)['Fn::Join']);
-  const [begin] = items(parts);
-  return typeof begin === 'string' ? [{ text: begin, isWhole: false }] : [];
+  const [, parts] = asArray(asObject(value)['Fn::Join']);
+  const [prefix] = asArray(parts);
+  return typeof prefix === 'string' ? [{ text: prefix, isWhole: false }] : [];
 }

@@ -3,8 +3,8 @@
 import { ELASTIC_ADDRESS_TAG, MACHINE_TAG } from '../lib/names.ts';
 import {
   type AssembledStack,
-  items,
-  members,
+  asArray,
+  asObject,
   type Properties,
   type Resource,
   referredId,
@@ -13,7 +13,7 @@ import {
   tagOf,
 } from './assembly.ts';
 
-export interface MachineGroup extends StackResource {
+export interface InstanceGroup extends StackResource {
   readonly launch: StackResource;
   /** The launch template's data. */
   readonly launchData: Properties;
@@ -35,69 +35,69 @@ export interface MachineGroup extends StackResource {
 const GROUP = 'AWS::AutoScaling::AutoScalingGroup';
 const LAUNCH_TEMPLATE = 'AWS::EC2::LaunchTemplate';
 /** Roles whose groups are deployed empty and run permanently once an operator starts them. */
-const RAISED_ROLES: readonly string[] = ['ring-node'];
+const MANUALLY_STARTED_ROLES: readonly string[] = ['ring-node'];
 /** The AMI's root volume size, used if the launch template sets none. */
 const IMAGE_DISK_GIB = 8;
 
 /** @throws Error if a group's launch template is in another stack, or has no literal instance type or role tag. */
-export function machineGroups(stacks: readonly AssembledStack[]): readonly MachineGroup[] {
-  return resourcesOf(stacks, GROUP).map((place) => {
-    const { stack, id, resource } = place;
+export function instanceGroups(stacks: readonly AssembledStack[]): readonly InstanceGroup[] {
+  return resourcesOf(stacks, GROUP).map((group) => {
+    const { stack, id, resource } = group;
     const { LaunchTemplate: launch, MinSize: min, MaxSize: max } = resource.Properties ?? {};
-    const launchId = referredId(members(launch)['LaunchTemplateId']) ?? '';
+    const launchId = referredId(asObject(launch)['LaunchTemplateId']) ?? '';
     const template = stack.template.Resources[launchId];
-    const launchData = members(template?.Properties?.['LaunchTemplateData']);
+    const launchData = asObject(template?.Properties?.['LaunchTemplateData']);
     const { InstanceType: instanceType } = launchData;
     if (template?.Type !== LAUNCH_TEMPLATE || typeof instanceType !== 'string') {
       throw new Error(`${stack.name}: ${id} has no launch template with a literal instance type in its stack`);
     }
-    const tags = machineTags(launchData);
+    const tags = instanceTags(launchData);
     const role = tagOf(tags, 'picl-idp:role');
     if (role === undefined)
       throw new Error(`${stack.name}: the launch template of ${id} has no role tag for its instances`);
     return {
-      ...place,
+      ...group,
       launch: { stack, id: launchId, resource: template },
       launchData,
       role,
       instanceType,
       machinesMin: Number(min),
       machinesMax: Number(max),
-      publicAddress: hasPublicAddress(launchData) && !takesElasticAddress(stack, tagOf(tags, MACHINE_TAG)),
+      publicAddress: hasPublicAddress(launchData) && !usesElasticIp(stack, tagOf(tags, MACHINE_TAG)),
       ...settingsOf(launchData),
     };
   });
 }
 
 /** Returns the group's steady-state instance count. */
-export function machinesRunning({ role, machinesMin, machinesMax }: MachineGroup): number {
-  return RAISED_ROLES.includes(role) ? machinesMax : machinesMin;
+export function steadyStateInstances({ role, machinesMin, machinesMax }: InstanceGroup): number {
+  return MANUALLY_STARTED_ROLES.includes(role) ? machinesMax : machinesMin;
 }
 
 function hasPublicAddress(data: Properties): boolean {
-  const interfaces = items(data['NetworkInterfaces']).map(members);
+  const interfaces = asArray(data['NetworkInterfaces']).map(asObject);
   return interfaces.some((one) => one['AssociatePublicIpAddress'] === true);
 }
 
-function takesElasticAddress(stack: AssembledStack, machine: string | undefined): boolean {
+function usesElasticIp(stack: AssembledStack, machine: string | undefined): boolean {
   const addresses = resourcesOf([stack], 'AWS::EC2::EIP');
   return machine !== undefined && addresses.some(({ resource }) => tagOf(resource, ELASTIC_ADDRESS_TAG) === machine);
 }
 
 /** Returns the launch template's instance tags in the shape that `tagOf` accepts. */
-function machineTags(data: Properties): Pick<Resource, 'Properties'> {
-  const ofMachines = items(data['TagSpecifications'])
-    .map(members)
+function instanceTags(data: Properties): Pick<Resource, 'Properties'> {
+  const specification = asArray(data['TagSpecifications'])
+    .map(asObject)
     .find((one) => one['ResourceType'] === 'instance');
-  return { Properties: ofMachines ?? {} };
+  return { Properties: specification ?? {} };
 }
 
-function settingsOf(data: Properties): Pick<MachineGroup, 'diskGiB' | 'monitored' | 'imageId'> {
-  const disks = items(data['BlockDeviceMappings']).map((mapping) => members(members(mapping)['Ebs'])['VolumeSize']);
+function settingsOf(data: Properties): Pick<InstanceGroup, 'diskGiB' | 'monitored' | 'imageId'> {
+  const disks = asArray(data['BlockDeviceMappings']).map((mapping) => asObject(asObject(mapping)['Ebs'])['VolumeSize']);
   const imageId = data['ImageId'];
   return {
     diskGiB: disks.length === 0 ? [IMAGE_DISK_GIB] : disks.map((gib) => Number(gib ?? IMAGE_DISK_GIB)),
-    monitored: members(data['Monitoring'])['Enabled'] === true,
+    monitored: asObject(data['Monitoring'])['Enabled'] === true,
     imageId: typeof imageId === 'string' ? imageId : undefined,
   };
 }

@@ -15,7 +15,7 @@ export function assemblyOption(): Option {
 }
 
 /** Keeps old scripts working for commands that no longer read templates: `--assembly` only prints a warning. */
-export function unreadAssemblyOption(): Option {
+export function ignoredAssemblyOption(): Option {
   return new Option('--assembly <folder>', 'ignored: environments are read from regions/').argParser((folder) => {
     console.error(`--assembly is ignored: the environment is read from regions/, not from ${folder}`);
     return folder;

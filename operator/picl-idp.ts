@@ -6,7 +6,7 @@ import { serviceCommands } from '../app/operator/commands.ts';
 import { clusterCommand } from './cluster/command.ts';
 import { costCommand } from './cost/command.ts';
 import { doctorCommand } from './doctor/command.ts';
-import { keysOfEnvironmentsCommand } from './keys/command.ts';
+import { environmentKeysCommand } from './keys/command.ts';
 import { logsOfEnvironmentsCommand } from './logs/command.ts';
 import { regionCommand } from './region/command.ts';
 import { ringCommand } from './ring/command.ts';
@@ -15,7 +15,7 @@ await runCommandLine(
   'Operates the identity service: AWS account, secrets and keys, Cassandra cluster and schema, storage nodes and their users, and cost.',
   [
     ...serviceCommands(
-      keysOfEnvironmentsCommand(),
+      environmentKeysCommand(),
       clusterCommand(),
       ringCommand(),
       regionCommand(),

@@ -39,7 +39,7 @@ export const REGIONS: Readonly<Partial<Record<string, RegionFacts>>> = {
 
 /** @throws RangeError if the region is not in `REGIONS`. */
 export function regionFacts(name: string): RegionFacts {
-  return known('region', REGIONS, name);
+  return lookUp('region', REGIONS, name);
 }
 
 export interface InstanceTypeFacts {
@@ -71,7 +71,7 @@ export const INSTANCE_TYPES: Readonly<Partial<Record<string, InstanceTypeFacts>>
 
 /** @throws RangeError if the type is not in `INSTANCE_TYPES`. */
 export function instanceTypeFacts(type: string): InstanceTypeFacts {
-  return known('instance type', INSTANCE_TYPES, type);
+  return lookUp('instance type', INSTANCE_TYPES, type);
 }
 
 /** The maximum volume size per OpenSearch instance type. Check with `aws opensearch describe-instance-type-limits`. */
@@ -82,7 +82,7 @@ export const SEARCH_VOLUMES_GIB_MAX: Readonly<Partial<Record<string, number>>> =
   'r6g.large.search': 1024,
 };
 
-function known<Facts>(what: string, all: Readonly<Partial<Record<string, Facts>>>, name: string): Facts {
+function lookUp<Facts>(what: string, all: Readonly<Partial<Record<string, Facts>>>, name: string): Facts {
   const facts = all[name];
   if (facts === undefined) throw new RangeError(`${what} ${name} is not in regions/aws-facts.ts`);
   return facts;

@@ -54,7 +54,7 @@ export function loadEnvironment(name: string): Environment {
   const [candidate] = named;
   if (candidate === undefined)
     throw new Error(`environment: got "${name}", allowed: ${ENVIRONMENTS.map((one) => one.name).join(', ')}`);
-  throwOn(environmentFaults(named));
+  throwIfInvalid(environmentFaults(named));
   return environmentSchema.parse(candidate);
 }
 
@@ -68,7 +68,7 @@ export function readEnvironments(
   recorded: unknown,
   releases: unknown = readReleaseFiles(process.cwd()),
 ): Environments {
-  throwOn(environmentFaults(candidates, recorded, releases));
+  throwIfInvalid(environmentFaults(candidates, recorded, releases));
   return {
     environments: candidates.map((candidate) => environmentSchema.parse(candidate)),
     recordedImages: withoutPlaceholders(recordedImagesSchema.parse(recorded)),
@@ -89,7 +89,7 @@ export function loadBakeLocations(): readonly BakeLocation[] {
  * @throws EnvironmentsWrong that lists all validation errors.
  */
 export function loadEnvironmentsWithoutImages(): readonly Environment[] {
-  throwOn(environmentFaults(ENVIRONMENTS));
+  throwIfInvalid(environmentFaults(ENVIRONMENTS));
   return ENVIRONMENTS.map((environment) => environmentSchema.parse(environment));
 }
 
@@ -152,6 +152,6 @@ function nameOf(candidate: unknown): string | undefined {
   return typeof candidate.name === 'string' && candidate.name !== '' ? candidate.name : undefined;
 }
 
-function throwOn(faults: readonly string[]): void {
+function throwIfInvalid(faults: readonly string[]): void {
   if (faults.length > 0) throw new EnvironmentsWrong(faults);
 }

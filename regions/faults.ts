@@ -20,7 +20,7 @@ export function faultLine({ path, got, rule }: Fault): string {
 }
 
 /** The result of a failed schema validation. */
-interface SchemaFaults {
+interface SchemaErrors {
   readonly faults: readonly Fault[];
   /** Whether all fields have the correct type, so that rules can still run despite invalid values. */
   readonly isShaped: boolean;
@@ -30,23 +30,29 @@ interface SchemaFaults {
  * Converts Zod issues to validation errors.
  * @param label the root of the error paths, for example `prod`.
  */
-export function schemaFaults(label: string, value: unknown, issues: readonly z.core.$ZodIssue[]): SchemaFaults {
+export function schemaFaults(label: string, value: unknown, issues: readonly z.core.$ZodIssue[]): SchemaErrors {
   const unwrapped = issues.flatMap(unwrapUnion);
   return {
-    faults: unwrapped.flatMap((issue) => toFaults(label, value, issue)),
-    isShaped: unwrapped.every(({ code }) => CODES_OF_VALUES.includes(code)),
+    faults: unwrapped.flatMap((issue) => toErrors(label, value, issue)),
+    isShaped: unwrapped.every(({ code }) => NON_TYPE_ISSUE_CODES.includes(code)),
   };
 }
 
 /** The Zod issue codes that are not type errors, and so do not prevent the rules from running. */
-const CODES_OF_VALUES: readonly string[] = ['invalid_format', 'too_small', 'too_big', 'custom', 'unrecognized_keys'];
+const NON_TYPE_ISSUE_CODES: readonly string[] = [
+  'invalid_format',
+  'too_small',
+  'too_big',
+  'custom',
+  'unrecognized_keys',
+];
 
 /** Zod reports issues for every branch of a union. Keep only the branch whose keys match the input. */
 function unwrapUnion(issue: z.core.$ZodIssue): readonly z.core.$ZodIssue[] {
   if (issue.code !== 'invalid_union') return [issue];
-  const meant = issue.errors.filter((branch) => branch.length > 0 && !branch.some(isAboutWholeBranch));
-  const [only] = meant;
-  if (only === undefined || meant.length > 1) return [issue];
+  const matching = issue.errors.filter((branch) => branch.length > 0 && !branch.some(isAboutWholeBranch));
+  const [only] = matching;
+  if (only === undefined || matching.length > 1) return [issue];
   return only.map((inner) => ({ ...inner, path: [...issue.path, ...inner.path] })).flatMap(unwrapUnion);
 }
 
@@ -54,7 +60,7 @@ function isAboutWholeBranch({ code, path }: z.core.$ZodIssue): boolean {
   return path.length === 0 && (code === 'unrecognized_keys' || code === 'invalid_type');
 }
 
-function toFaults(label: string, value: unknown, issue: z.core.$ZodIssue): readonly Fault[] {
+function toErrors(label: string, value: unknown, issue: z.core.$ZodIssue): readonly Fault[] {
   const path = pathText(label, issue.path);
   const got = valueAt(value, issue.path);
   if (issue.code === 'unrecognized_keys') {
@@ -64,11 +70,11 @@ function toFaults(label: string, value: unknown, issue: z.core.$ZodIssue): reado
       rule: 'is not a known field',
     }));
   }
-  return [{ path, got, rule: `must be ${typeText(issue, got)}${allowedText(issue)}` }];
+  return [{ path, got, rule: `must be ${quotingHint(issue, got)}${allowedText(issue)}` }];
 }
 
 /** Returns a hint for quoting mistakes, such as a number in quotes. */
-function typeText(issue: z.core.$ZodIssue, got: unknown): string {
+function quotingHint(issue: z.core.$ZodIssue, got: unknown): string {
   if (issue.code !== 'invalid_type') return '';
   if (issue.expected === 'string')
     return ['number', 'bigint', 'boolean'].includes(typeof got) ? 'a quoted string: ' : '';

@@ -25,13 +25,13 @@ export const RULE_IDS: readonly string[] = [...RULES_BEFORE_BAKING, ...RECORDED_
  * @param images the recorded images and releases. Pass undefined to skip their rules.
  */
 export function brokenRules(candidates: Candidates, images: WithImages | undefined): readonly Fault[] {
-  const withImages = images === undefined ? [] : breaches(RECORDED_IMAGE_RULES, { ...candidates, ...images });
-  return [...breaches(RULES_BEFORE_BAKING, candidates), ...withImages];
+  const withImages = images === undefined ? [] : findViolations(RECORDED_IMAGE_RULES, { ...candidates, ...images });
+  return [...findViolations(RULES_BEFORE_BAKING, candidates), ...withImages];
 }
 
-function breaches<Judged extends Candidates>(rules: readonly Rule<Judged>[], judged: Judged): readonly Fault[] {
+function findViolations<Input extends Candidates>(rules: readonly Rule<Input>[], input: Input): readonly Fault[] {
   return rules.flatMap(({ rule, check }) =>
-    check(judged).map(({ path, got, allowed }) => ({
+    check(input).map(({ path, got, allowed }) => ({
       path,
       got,
       rule: allowed === undefined ? rule : `${rule} (${allowed})`,

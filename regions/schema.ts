@@ -11,7 +11,7 @@ const amiId = name('an image id, for example ami-0123456789abcdef0', /^ami-[0-9a
 const instanceType = name('an instance type, for example c7g.large', /^[a-z][a-z0-9-]*\.[a-z0-9-]+$/);
 const address = z.string({ error: 'an IPv4 address' }).refine(isIPv4, { error: 'an IPv4 address' });
 const mailbox = name('an email address', /^[^\s@<>]{1,64}@[a-z0-9.-]{4,190}$/);
-const whole = (min: number, max: number) => {
+const integerBetween = (min: number, max: number) => {
   const allowed = `an integer from ${min} to ${max}`;
   return z.int({ error: allowed }).min(min, { error: allowed }).max(max, { error: allowed });
 };
@@ -35,7 +35,7 @@ const zone = z.strictObject({
   /** The zone ID, which is the same in every account. It is the Cassandra rack name and must never change. */
   id: name('a zone id, for example use1-az1', /^[a-z]{2,4}\d-az\d$/),
   /** Determines the zone's subnet ranges. Never change or reuse a slot. */
-  slot: whole(0, 7),
+  slot: integerBetween(0, 7),
 });
 
 const ringNode = z.strictObject({
@@ -59,21 +59,21 @@ const region = z.strictObject({
 /** The instance type and the minimum and maximum instance counts of a stateless service. */
 const clusterSize = z.strictObject({
   instanceType,
-  machinesMin: whole(1, 50),
-  machinesMax: whole(1, 100),
+  machinesMin: integerBetween(1, 50),
+  machinesMax: integerBetween(1, 100),
 });
 
 const ring = z.strictObject({
   instanceType,
-  volumeGiB: whole(10, 4000),
+  volumeGiB: integerBetween(10, 4000),
   /** Replicas of each row in each region. */
-  replicationFactor: whole(1, 5),
+  replicationFactor: integerBetween(1, 5),
 });
 
 /** Either the region that breaks ties between the serving regions, or the reason for having none. */
 const witness = z.union(
   [
-    z.strictObject({ region: regionName, instanceType, volumeGiB: whole(10, 4000) }),
+    z.strictObject({ region: regionName, instanceType, volumeGiB: integerBetween(10, 4000) }),
     z.strictObject({ none: sentence }),
   ],
   { error: 'region, instanceType and volumeGiB, or none with a sentence' },
@@ -84,7 +84,7 @@ const images = z.enum(['built', 'recorded'], { error: 'built or recorded' });
 const lifetime = z.union(
   [
     /** The UTC hour at which the nightly deletion starts. */
-    z.strictObject({ deletedAtHour: whole(0, 23) }),
+    z.strictObject({ deletedAtHour: integerBetween(0, 23) }),
     /** The reason why the environment runs until an operator destroys it. */
     z.strictObject({ kept: sentence }),
   ],
@@ -133,7 +133,7 @@ const twoRegions = z.strictObject({
     tokenserver: clusterSize,
   }),
   /** The instance type and the number of log routers in each serving region. */
-  logRouters: z.strictObject({ instanceType, machines: whole(1, 50) }),
+  logRouters: z.strictObject({ instanceType, machines: integerBetween(1, 50) }),
   ring,
   witness,
   natGateways: z.enum(['one', 'one-a-zone'], { error: 'one or one-a-zone' }),
@@ -145,19 +145,19 @@ const twoRegions = z.strictObject({
   idpKeysInKms: idpKeysInKms.optional(),
   search: z.strictObject({
     instanceType: name('an OpenSearch instance type, for example t3.small.search', /^[a-z0-9]+\.[a-z0-9]+\.search$/),
-    machines: whole(1, 9),
-    volumeGiB: whole(10, 3000),
-    daysKept: whole(1, 90),
+    machines: integerBetween(1, 9),
+    volumeGiB: integerBetween(10, 3000),
+    daysKept: integerBetween(1, 90),
   }),
   /** Load generators. None runs until an operator scales the group up. */
-  generators: z.strictObject({ instanceType, machinesMax: whole(1, 50) }).optional(),
+  generators: z.strictObject({ instanceType, machinesMax: integerBetween(1, 50) }).optional(),
   /** Requests that one address may send within five minutes before it is rate-limited. */
-  requestsPerAddressMax: whole(100, 2_000_000),
+  requestsPerAddressMax: integerBetween(100, 2_000_000),
 });
 
 const oneMachine = z.strictObject({
   instanceType,
-  volumeGiB: whole(8, 500),
+  volumeGiB: integerBetween(8, 500),
 });
 
 /** One environment: dev is one instance; loadtest and prod have the clusters of `twoRegions`, which also describes a single region. */
@@ -203,7 +203,7 @@ export const environmentSchema = z.strictObject({
   ),
   /** The email address for alarm and budget notifications. */
   operatorsMailbox: mailbox,
-  budgetDollarsAMonth: whole(1, 100_000),
+  budgetDollarsAMonth: integerBetween(1, 100_000),
   /** Added to every stack, resource, instance, volume and image of the environment. Running instances get them when they are replaced. */
   tags: tags.optional(),
   images,
@@ -252,7 +252,7 @@ const migrationName = name('the name of a migration, for example 0001-accounts',
 const settingName = name('the name of a setting, for example WEBHEAD_PORT', /^[A-Z][A-Z0-9_]{1,127}$/);
 
 /** Whether a setting is required, is optional or has a default. */
-const unset = z.union(
+const settingRequirement = z.union(
   [
     z.enum(['required', 'optional'], { error: 'required or optional' }),
     z.strictObject({ default: z.string({ error: 'text' }) }),
@@ -270,7 +270,7 @@ const recordedRelease = z.strictObject({
   /** The supported settings, keyed by settings file and then by setting name. */
   settings: z.record(
     name('the name of a settings file, for example webhead', /^[a-z][a-z-]*$/),
-    z.record(settingName, unset),
+    z.record(settingName, settingRequirement),
   ),
 });
 

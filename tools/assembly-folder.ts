@@ -17,7 +17,7 @@ import { basename, dirname, join, resolve } from 'node:path';
 const WRITER = 'synth.lock';
 const LOCK = /^(synth|read\.\d+\.\d+)\.lock$/;
 /** No synth takes this long, so an older temporary directory was left by a killed process. */
-const LEFT_OVER_MS_MIN = 3_600_000;
+const STALE_AFTER_MS = 3_600_000;
 /** The subdirectory of the temporary directory that holds the previous assembly during the swap. */
 const OLD = 'old';
 
@@ -33,18 +33,19 @@ export class AssemblyInUse extends Error {
  * @throws AssemblyInUse before the build or before the swap.
  */
 export function replaceAssembly(output: string, make: (folder: string) => boolean): boolean {
-  refuseWhileUsed(output);
+  requireUnlocked(output);
   const folder = resolve(output);
-  const beside = join(dirname(folder), `.${basename(folder)}-`);
+  const tempPrefix = join(dirname(folder), `.${basename(folder)}-`);
   mkdirSync(dirname(folder), { recursive: true });
   // A synth that was killed may have moved the last good assembly away without replacing it.
-  for (const work of worksOf(beside)) if (!isAlive(writerOf(join(work, OLD)))) putBack(join(work, OLD), folder);
-  removeLeftOver(beside);
-  const work = mkdtempSync(beside);
+  for (const tempDir of listTempDirs(tempPrefix))
+    if (!isAlive(writerOf(join(tempDir, OLD)))) restorePrevious(join(tempDir, OLD), folder);
+  removeStaleTempDirs(tempPrefix);
+  const work = mkdtempSync(tempPrefix);
   try {
     const made = join(work, 'new');
     if (!make(made)) return false;
-    refuseWhileUsed(folder);
+    requireUnlocked(folder);
     if (existsSync(folder)) {
       // This lock stops other CDK commands from reading the directory.
       writeFileSync(join(folder, WRITER), String(process.pid));
@@ -53,13 +54,13 @@ export function replaceAssembly(output: string, make: (folder: string) => boolea
     renameSync(made, folder);
     return true;
   } finally {
-    putBack(join(work, OLD), folder);
+    restorePrevious(join(work, OLD), folder);
     rmSync(work, { recursive: true, force: true });
   }
 }
 
 /** Restores the previous assembly unless a new one is in place. */
-function putBack(old: string, folder: string): void {
+function restorePrevious(old: string, folder: string): void {
   if (!existsSync(old) || existsSync(folder)) return;
   renameSync(old, folder);
   rmSync(join(folder, WRITER), { force: true });
@@ -72,19 +73,19 @@ function writerOf(old: string): number {
 }
 
 /** Lists the temporary directories of running or killed synths. */
-function worksOf(beside: string): readonly string[] {
-  const folder = dirname(beside);
+function listTempDirs(tempPrefix: string): readonly string[] {
+  const folder = dirname(tempPrefix);
   return readdirSync(folder)
-    .filter((name) => name.startsWith(basename(beside)))
+    .filter((name) => name.startsWith(basename(tempPrefix)))
     .map((name) => join(folder, name));
 }
 
-function refuseWhileUsed(folder: string): void {
+function requireUnlocked(folder: string): void {
   const locks = existsSync(folder) ? readdirSync(folder).filter((name) => LOCK.test(name)) : [];
-  const user = locks.map((name) => Number(readFileSync(join(folder, name), 'utf8'))).find(isAlive);
-  if (user !== undefined)
+  const holderPid = locks.map((name) => Number(readFileSync(join(folder, name), 'utf8'))).find(isAlive);
+  if (holderPid !== undefined)
     throw new AssemblyInUse(
-      `${folder} is in use by a CDK command (process ${user}): try again after it exits, or choose another folder with --output`,
+      `${folder} is in use by a CDK command (process ${holderPid}): try again after it exits, or choose another folder with --output`,
     );
 }
 
@@ -98,9 +99,9 @@ function isAlive(pid: number): boolean {
   }
 }
 
-function removeLeftOver(beside: string): void {
-  for (const work of worksOf(beside)) {
-    const changedAt = statSync(work, { throwIfNoEntry: false })?.mtimeMs ?? 0;
-    if (Date.now() - changedAt > LEFT_OVER_MS_MIN) rmSync(work, { recursive: true, force: true });
+function removeStaleTempDirs(tempPrefix: string): void {
+  for (const tempDir of listTempDirs(tempPrefix)) {
+    const changedAt = statSync(tempDir, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+    if (Date.now() - changedAt > STALE_AFTER_MS) rmSync(tempDir, { recursive: true, force: true });
   }
 }

@@ -3,7 +3,7 @@
  */
 
 import { allowed, type PolicyStatement, policy } from '../lib/machine/policy.ts';
-import { type AssembledStack, items, members, resourcesOf } from '../operator/assembly.ts';
+import { type AssembledStack, asArray, asObject, resourcesOf } from '../operator/assembly.ts';
 
 /** The actions that create, change and delete the resources of one service. */
 interface Service {
@@ -43,7 +43,7 @@ const READS_OTHER_STACKS = 'cloudformation:DescribeStacks';
 /**
  * Denied data-plane actions, which a deploy never needs. This also stops a template from resolving a secret's value.
  */
-const READS_OR_USES = [
+const DATA_PLANE_ACTIONS = [
   'ec2:CreateKeyPair',
   'ec2:GetConsole*',
   'ec2:GetPasswordData',
@@ -70,7 +70,7 @@ const READS_OR_USES = [
 ];
 
 /** Denied actions that affect the whole account, make long-term purchases or delete retained data. */
-const BEYOND_THE_STACKS = [
+const ACCOUNT_WIDE_ACTIONS = [
   'acm:ExportCertificate',
   'backup:DeleteBackupVaultLockConfiguration',
   'backup:DeleteRecoveryPoint',
@@ -141,7 +141,7 @@ const LINKED_ROLES = 'arn:aws:iam::*:role/aws-service-role/*';
  * From memory, generated role names keep 24 characters of the stack name. A shorter prefix is safe if it includes the
  * full environment name.
  */
-const STACK_CHARACTERS_KEPT = 20;
+const ROLE_PREFIX_LENGTH = 20;
 
 /** IAM's size limit for a managed policy, excluding whitespace. */
 export const DEPLOY_POLICY_CHARACTERS_MAX = 6144;
@@ -161,8 +161,8 @@ export function deployPolicy(stacks: readonly AssembledStack[]) {
     { Sid: 'BuildWhereRegionsAreOne', ...allowed(actionsOf(true), ['*']) },
     { Sid: 'Buckets', ...allowed(BUCKET_ACTIONS, [BUCKETS]) },
     ...roleStatements(stacks),
-    { Sid: 'UseNothing', Effect: 'Deny', Action: READS_OR_USES, Resource: '*' },
-    { Sid: 'StayWithinTheStacks', Effect: 'Deny', Action: BEYOND_THE_STACKS, Resource: '*' },
+    { Sid: 'UseNothing', Effect: 'Deny', Action: DATA_PLANE_ACTIONS, Resource: '*' },
+    { Sid: 'StayWithinTheStacks', Effect: 'Deny', Action: ACCOUNT_WIDE_ACTIONS, Resource: '*' },
   ]);
 }
 
@@ -190,7 +190,7 @@ function roleStatements(stacks: readonly AssembledStack[]): readonly PolicyState
     { Sid: 'RolesOfOurStacks', ...allowed([...ROLE_ACTIONS, ...PROFILE_ACTIONS], [...roles, ...profiles]) },
     {
       Sid: 'PassThem',
-      ...allowed(['iam:PassRole'], roles, { StringEquals: { 'iam:PassedToService': trusted(stacks) } }),
+      ...allowed(['iam:PassRole'], roles, { StringEquals: { 'iam:PassedToService': trustedServices(stacks) } }),
     },
     ...(managed.length === 0
       ? []
@@ -209,14 +209,14 @@ function servicesOf(stacks: readonly AssembledStack[]): readonly Service[] {
 
 /** Returns the name prefix of a stack's roles. CloudFormation truncates the stack name in long generated names. */
 function prefixOf({ name, region, environment }: AssembledStack): string {
-  return `${environment === undefined ? name : `${environment}-${region}`}-`.slice(0, STACK_CHARACTERS_KEPT);
+  return `${environment === undefined ? name : `${environment}-${region}`}-`.slice(0, ROLE_PREFIX_LENGTH);
 }
 
-function trusted(stacks: readonly AssembledStack[]): readonly string[] {
+function trustedServices(stacks: readonly AssembledStack[]): readonly string[] {
   return unique(
     resourcesOf(stacks, 'AWS::IAM::Role').flatMap(({ resource }) =>
-      items(members(resource.Properties?.['AssumeRolePolicyDocument'])['Statement']).map((statement) =>
-        String(members(members(statement)['Principal'])['Service']),
+      asArray(asObject(resource.Properties?.['AssumeRolePolicyDocument'])['Statement']).map((statement) =>
+        String(asObject(asObject(statement)['Principal'])['Service']),
       ),
     ),
   );
@@ -224,7 +224,7 @@ function trusted(stacks: readonly AssembledStack[]): readonly string[] {
 
 function managedPolicies(stacks: readonly AssembledStack[]): readonly string[] {
   const roles = resourcesOf(stacks, 'AWS::IAM::Role');
-  return unique(roles.flatMap(({ resource }) => items(resource.Properties?.['ManagedPolicyArns']).map(String)));
+  return unique(roles.flatMap(({ resource }) => asArray(resource.Properties?.['ManagedPolicyArns']).map(String)));
 }
 
 function readOtherStacks(stacks: readonly AssembledStack[]): boolean {

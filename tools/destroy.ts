@@ -3,9 +3,9 @@
 import { createInterface } from 'node:readline/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
-import { EXIT_FAULT, EXIT_OK } from '../app/operator/options.ts';
+import { EXIT_FAILURE, EXIT_OK } from '../app/operator/options.ts';
 import { requireAccount } from '../operator/account.ts';
-import { type AssembledStack, placeOf, readAssembly, resourcesOf, stacksOf } from '../operator/assembly.ts';
+import { type AssembledStack, accountAndRegionOf, readAssembly, resourcesOf, stacksOf } from '../operator/assembly.ts';
 import { assemblyOption } from '../operator/options.ts';
 import { deleteStacks } from './destroy/delete-stacks.ts';
 import { removeLogGroups } from './destroy/log-groups.ts';
@@ -32,7 +32,7 @@ await new Command('npm run destroy --')
   .action(async (environment: string, options: Options) => {
     process.exitCode = await destroy(environment, options).catch((error: unknown) => {
       console.error(`destroy: ${explain(error)}`);
-      return EXIT_FAULT;
+      return EXIT_FAILURE;
     });
   })
   .parseAsync();
@@ -42,34 +42,34 @@ async function destroy(environment: string, { assembly, yes, dryRun }: Options):
   const reason = protectionText(stacks);
   if (reason !== undefined && !dryRun) {
     console.error(`destroy: cannot delete ${environment}: ${reason}`);
-    return EXIT_FAULT;
+    return EXIT_FAILURE;
   }
-  show(environment, stacks);
+  printPlan(environment, stacks);
   if (dryRun) return EXIT_OK;
-  if (!yes && (await typed(`Type ${environment} to delete it: `)) !== environment) {
+  if (!yes && (await promptLine(`Type ${environment} to delete it: `)) !== environment) {
     console.error(`destroy: nothing was deleted, since "${environment}" was not typed`);
-    return EXIT_FAULT;
+    return EXIT_FAILURE;
   }
-  await requireAccount(placeOf(stacks));
-  const left = await deleteStacks({ stacks, log: console.log, sleep, now: Date.now });
-  if (left.length === 0) {
+  await requireAccount(accountAndRegionOf(stacks));
+  const remaining = await deleteStacks({ stacks, log: console.log, sleep, now: Date.now });
+  if (remaining.length === 0) {
     await removeLogGroups(stacks, console.log);
     console.log(`${environment} is deleted`);
     return EXIT_OK;
   }
-  console.error(`destroy: ${left.length} of ${stacks.length} stacks were not deleted: ${left.join(', ')}`);
-  return EXIT_FAULT;
+  console.error(`destroy: ${remaining.length} of ${stacks.length} stacks were not deleted: ${remaining.join(', ')}`);
+  return EXIT_FAILURE;
 }
 
-function show(environment: string, stacks: readonly AssembledStack[]): void {
-  const { account } = placeOf(stacks);
+function printPlan(environment: string, stacks: readonly AssembledStack[]): void {
+  const { account } = accountAndRegionOf(stacks);
   console.log(`${environment} in account ${account}: ${stacks.length} stacks, ${resourcesOf(stacks).length} resources`);
   console.log(['Permanently deleted:', ...lostResources(stacks).map((line) => `  ${line}`)].join('\n'));
   console.log(['Retained:', ...retainedResources(stacks).map((line) => `  ${line}`), ''].join('\n'));
 }
 
 /** Prompts for a line on stdin. Returns undefined at end of input. */
-async function typed(question: string): Promise<string | undefined> {
+async function promptLine(question: string): Promise<string | undefined> {
   const terminal = createInterface({ input: process.stdin, output: process.stdout });
   const ended = new Promise<undefined>((resolve) => terminal.once('close', () => resolve(undefined)));
   try {

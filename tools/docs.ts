@@ -5,13 +5,13 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { regionFailuresPage } from './prove/cases-page.ts';
-import { reportFaults } from './report-faults.ts';
-import { writtenDocuments } from './topology/documents.ts';
+import { reportConfigErrors } from './report-faults.ts';
+import { generateDocuments } from './topology/documents.ts';
 import { synthesizeNow } from './topology/synthesize-now.ts';
 
-await reportFaults(async () => {
+await reportConfigErrors(async () => {
   const documents = {
-    ...(await writtenDocuments(synthesizeNow())),
+    ...(await generateDocuments(synthesizeNow())),
     'docs/region-failures.md': regionFailuresPage(),
   };
   for (const [file, text] of Object.entries(documents)) {

@@ -6,14 +6,14 @@ import { execFileSync } from 'node:child_process';
 const OUTPUT_BYTES_MAX = 64_000_000;
 
 /** Runs git and returns its trimmed stdout. @throws Error if git fails or is not installed. */
-export function git(folder: string, ...parameters: readonly string[]): string {
-  return run(folder, parameters).toString().trim();
+export function git(folder: string, ...args: readonly string[]): string {
+  return run(folder, args).toString().trim();
 }
 
 /** Like `git`, but returns undefined on failure. */
-export function tryGit(folder: string, ...parameters: readonly string[]): string | undefined {
+export function tryGit(folder: string, ...args: readonly string[]): string | undefined {
   try {
-    return git(folder, ...parameters);
+    return git(folder, ...args);
   } catch {
     return undefined;
   }
@@ -44,18 +44,18 @@ export function readFilesAt(folder: string, commit: string, paths: readonly stri
 export function readBlobs(folder: string, ids: readonly string[]): readonly Buffer[] {
   if (ids.length === 0) return [];
   const output = run(folder, ['cat-file', '--batch'], ids.map((id) => `${id}\n`).join(''));
-  let at = 0;
+  let offset = 0;
   return ids.map(() => {
     // Each entry is a header line `ID blob BYTES`, the content, and a newline.
-    const start = output.indexOf('\n', at) + 1;
-    const bytes = Number(output.toString('utf8', at, start).split(' ')[2]);
-    at = start + bytes + 1;
+    const start = output.indexOf('\n', offset) + 1;
+    const bytes = Number(output.toString('utf8', offset, start).split(' ')[2]);
+    offset = start + bytes + 1;
     return output.subarray(start, start + bytes);
   });
 }
 
-function run(folder: string, parameters: readonly string[], input = ''): Buffer {
-  return execFileSync('git', parameters, {
+function run(folder: string, args: readonly string[], input = ''): Buffer {
+  return execFileSync('git', args, {
     cwd: folder,
     input,
     maxBuffer: OUTPUT_BYTES_MAX,

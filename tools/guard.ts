@@ -39,8 +39,8 @@ new Command('npm run guard --')
   })
   .parse();
 
-function guard({ base: wanted, accept, json }: Options): number {
-  const { base, comparison } = compareWithCommit(wanted, process.cwd());
+function guard({ base: baseRef, accept, json }: Options): number {
+  const { base, comparison } = compareWithCommit(baseRef, process.cwd());
   const { changes, refusals, accepted } = comparison;
   const stateful = changes.losses.filter(({ lost }) => lost !== undefined);
   const known = new Set([...stateful, ...refusals].map(({ resource }) => resource));

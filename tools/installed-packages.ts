@@ -14,7 +14,7 @@ interface Manifest {
  * @param root the package directory.
  * @returns `name@version` entries, sorted so that the result does not depend on the install layout.
  */
-export function packagesBelow(root: string): readonly string[] {
+export function listInstalledPackages(root: string): readonly string[] {
   const found = new Map<string, string>();
   const add = (folder: string) => {
     const { name, version, dependencies = {} } = readManifest(folder);
@@ -32,8 +32,8 @@ export function packagesBelow(root: string): readonly string[] {
 function findPackage(from: string, name: string): string | undefined {
   const found = join(from, 'node_modules', name);
   if (existsSync(join(found, 'package.json'))) return found;
-  const above = dirname(from);
-  return above === from ? undefined : findPackage(above, name);
+  const parent = dirname(from);
+  return parent === from ? undefined : findPackage(parent, name);
 }
 
 function readManifest(folder: string): Manifest {

@@ -4,7 +4,7 @@ import { access, constants, readFile, stat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { Command, Option } from 'commander';
 import { explain } from '../app/operator/explain.ts';
-import { serviceUrlOf, wholeUpTo } from '../app/operator/options.ts';
+import { integerUpTo, serviceUrlOf } from '../app/operator/options.ts';
 import { escapeForTerminal } from '../app/platform/terminal-text.ts';
 import { decodeText, parseTypedJson } from '../app/platform/typed-json.ts';
 import { withRunContext } from './loadtest/context.ts';
@@ -42,7 +42,7 @@ const options = new Command('npm run loadtest --')
   .option('--for <duration>', "the whole run, for example 30s or 5m (default: the profile's)", parseDuration)
   .option('--scale <share>', "of the criteria's rates (default: what the target should manage)", parseScale)
   .option('--mix <file>', 'JSON of scenarios per second, in place of the traffic model')
-  .option('--accounts <number>', 'to seed (default: 2 million times the scale)', wholeUpTo(2_000_000))
+  .option('--accounts <number>', 'to seed (default: 2 million times the scale)', integerUpTo(2_000_000))
   .option('--during <faults>', `for example 2m:lose-zone,6m:cut; of ${FAULTS.join(', ')}`, parseFaults)
   .option('--mail-url <url>', 'with a URL: its mail sink', serviceUrlOf)
   .option('--allow-remote', 'allow load on a URL outside loopback that you own', false)

@@ -8,7 +8,7 @@ import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 
 /** Allows for about 60 MB from a slow registry. */
-const MAVEN_MS_MAX = 600_000;
+const MAVEN_TIMEOUT_MS = 600_000;
 /** The same plugin version as in the Cassandra AMI. */
 const COPY_DEPENDENCIES = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies';
 
@@ -53,7 +53,7 @@ async function copyDependencies(folder: string, { what, pom, properties, environ
     ...Object.entries(properties).map(([name, value]) => `-D${name}=${value}`),
     ...[COPY_DEPENDENCIES, `-DoutputDirectory=${folder}`, '-DincludeScope=runtime'],
   ];
-  const run = promisify(execFile)('mvn', parameters, { timeout: MAVEN_MS_MAX, env: environment });
+  const run = promisify(execFile)('mvn', parameters, { timeout: MAVEN_TIMEOUT_MS, env: environment });
   await run.catch((cause: { stdout?: string }) => {
     const remedy = 'it needs java, mvn (tools/install-test-packages.sh) and Maven Central on its first run';
     throw new Error(`Maven could not fetch ${what}: ${remedy}\n${cause.stdout ?? ''}`, { cause });
@@ -83,9 +83,9 @@ async function digestOfJars(folder: string): Promise<string | undefined> {
   if (names === undefined) return undefined;
   const digest = createHash('sha256');
   for (const name of names.filter((one) => one.endsWith('.jar')).sort()) {
-    const ofFile = createHash('sha256');
-    for await (const chunk of createReadStream(join(folder, name))) ofFile.update(chunk);
-    digest.update(`${ofFile.digest('hex')}  ${name}\n`);
+    const fileHash = createHash('sha256');
+    for await (const chunk of createReadStream(join(folder, name))) fileHash.update(chunk);
+    digest.update(`${fileHash.digest('hex')}  ${name}\n`);
   }
   return digest.digest('hex');
 }

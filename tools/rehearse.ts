@@ -5,13 +5,13 @@
 
 import { Argument, Command, InvalidArgumentError } from 'commander';
 import { explain } from '../app/operator/explain.ts';
-import { EXIT_FAULT, jsonOption } from '../app/operator/options.ts';
+import { EXIT_FAILURE, jsonOption } from '../app/operator/options.ts';
 import { assemblyOption } from '../operator/options.ts';
-import { ask } from './rehearse/console/client.ts';
-import { enter, logsOf } from './rehearse/console/enter.ts';
-import { pictureOf } from './rehearse/console/picture.ts';
+import { sendConsoleRequest } from './rehearse/console/client.ts';
+import { enter, followLogs } from './rehearse/console/enter.ts';
+import { renderStatus } from './rehearse/console/picture.ts';
 import type { ConsoleRequest, Status } from './rehearse/console/protocol.ts';
-import { type DeployOptions, deployOver } from './rehearse/deploy-over.ts';
+import { type DeployOptions, redeploy } from './rehearse/deploy-over.ts';
 import { addSystemFolders } from './rehearse/host-needs.ts';
 import type { Credentials } from './rehearse/journey.ts';
 import { type StartOptions, start } from './rehearse/start.ts';
@@ -32,24 +32,26 @@ const program = new Command('npm run rehearse --')
   .addOption(assemblyOption())
   .addOption(jsonOption())
   .enablePositionalOptions()
-  .action((options: StartOptions) => finish(start(options)));
+  .action((options: StartOptions) => reportErrors(start(options)));
 
 program
   .command('status')
   .description('Shows the running instances and their health.')
-  .action(() => finish(tell({ command: 'status' }, (status) => pictureOf(status as Status).join('\n'))));
+  .action(() =>
+    reportErrors(sendAndPrint({ command: 'status' }, (status) => renderStatus(status as Status).join('\n'))),
+  );
 program
   .command('exec')
   .description('Runs a command on an instance, or as an operator or client. Opens a shell by default.')
   .argument('<place>', 'an instance name, or `operator` or `client` (both are outside the regions)')
   .argument('[command...]')
   .passThroughOptions()
-  .action((place: string, command: readonly string[]) => finish(enter(place, command)));
+  .action((place: string, command: readonly string[]) => reportErrors(enter(place, command)));
 program
   .command('logs')
   .description('Follows the logs of an instance.')
   .addArgument(MACHINE)
-  .action((machine: string) => finish(logsOf(machine)));
+  .action((machine: string) => reportErrors(followLogs(machine)));
 for (const [command, description] of [
   ['kill', 'Terminates an instance abruptly, like a hardware failure.'],
   ['stop', 'Shuts down an instance and leaves it stopped.'],
@@ -59,46 +61,46 @@ for (const [command, description] of [
     .command(command)
     .description(description)
     .addArgument(MACHINE)
-    .action((machine: string) => finish(tell({ command, machine })));
+    .action((machine: string) => reportErrors(sendAndPrint({ command, machine })));
 }
 program
   .command('cut')
   .description('Cuts the link between the regions.')
-  .action(() => finish(tell({ command: 'cut' })));
+  .action(() => reportErrors(sendAndPrint({ command: 'cut' })));
 program
   .command('heal')
   .description('Restores the link between the regions, and all disconnected regions and zones.')
-  .action(() => finish(tell({ command: 'heal' })));
+  .action(() => reportErrors(sendAndPrint({ command: 'heal' })));
 program
   .command('backup')
   .description('Takes snapshots of the Cassandra volumes, as AWS Backup does nightly in prod.')
-  .action(() => finish(tell({ command: 'backup' })));
+  .action(() => reportErrors(sendAndPrint({ command: 'backup' })));
 program
   .command('delay')
   .description('Sets the network latency between the regions.')
-  .argument('<milliseconds>', 'one-way latency', wholeMilliseconds)
-  .action((milliseconds: number) => finish(tell({ command: 'delay', milliseconds })));
+  .argument('<milliseconds>', 'one-way latency', parseMilliseconds)
+  .action((milliseconds: number) => reportErrors(sendAndPrint({ command: 'delay', milliseconds })));
 program
   .command('lose')
   .description('Disconnects a region or an Availability Zone from the network.')
   .argument('<place>', 'for example us-east-1, or us-east-1a')
-  .action((place: string) => finish(tell({ command: 'lose', place })));
+  .action((place: string) => reportErrors(sendAndPrint({ command: 'lose', place })));
 program
   .command('near')
   .description('Sets the region with the lowest latency for external clients.')
   .argument('<region>')
-  .action((region: string) => finish(tell({ command: 'near', region })));
+  .action((region: string) => reportErrors(sendAndPrint({ command: 'near', region })));
 program
   .command('flows')
   .description('Tests connectivity between hosts and compares the result with docs/flow-matrix.md.')
-  .action(() => finish(tell({ command: 'flows' }, (found) => JSON.stringify(found, null, 1))));
+  .action(() => reportErrors(sendAndPrint({ command: 'flows' }, (found) => JSON.stringify(found, null, 1))));
 program
   .command('sign-up')
   .description('Signs up a user and syncs, as an external client closest to the given region.')
   .argument('<region>', 'for example us-west-2')
   .action((region: string) =>
-    finish(
-      tell({ command: 'sign-up', region }, (made) => {
+    reportErrors(
+      sendAndPrint({ command: 'sign-up', region }, (made) => {
         const { email, password } = made as Credentials;
         return `${email} with the password ${password} syncs`;
       }),
@@ -111,7 +113,7 @@ program
   )
   .option('--assembly <folder>', 'deploy this cloud assembly instead (the output of `npm run synth`)')
   .option('--region <region>', 'deploy only the stacks of this region')
-  .action((options: DeployOptions) => finish(deployOver(options, say).then(print)));
+  .action((options: DeployOptions) => reportErrors(redeploy(options, say).then(print)));
 
 // `exec` and `logs` pass through the output of other programs, so they have no --json option.
 for (const command of program.commands) if (!['exec', 'logs'].includes(command.name())) command.addOption(jsonOption());
@@ -119,36 +121,36 @@ for (const command of program.commands) if (!['exec', 'logs'].includes(command.n
 addSystemFolders();
 await program.parseAsync();
 
-async function finish(done: Promise<unknown>): Promise<void> {
+async function reportErrors(done: Promise<unknown>): Promise<void> {
   await done.catch((error: unknown) => {
     console.error(`rehearse: ${explain(error)}`);
-    process.exitCode = EXIT_FAULT;
+    process.exitCode = EXIT_FAILURE;
   });
 }
 
 /** Returns whether --json was given, before or after the subcommand. */
-function isForPrograms(): boolean {
+function isJsonOutput(): boolean {
   return [program, ...program.commands].some((command) => command.opts()['json'] === true);
 }
 
 /** Prints progress. With --json it goes to stderr, so that stdout contains only the result. */
 function say(line: string): void {
-  (isForPrograms() ? console.error : console.log)(line);
+  (isJsonOutput() ? console.error : console.log)(line);
 }
 
 /** Formats a result as text. Commands without a formatter print their result only with --json. */
-type ForPeople = (answer: unknown) => string;
+type Formatter = (answer: unknown) => string;
 
-function print(answer: unknown, forPeople?: ForPeople): void {
-  if (isForPrograms()) console.log(JSON.stringify(answer ?? {}));
-  else if (forPeople !== undefined) console.log(forPeople(answer));
+function print(answer: unknown, format?: Formatter): void {
+  if (isJsonOutput()) console.log(JSON.stringify(answer ?? {}));
+  else if (format !== undefined) console.log(format(answer));
 }
 
-async function tell(request: ConsoleRequest, forPeople?: ForPeople): Promise<void> {
-  print(await ask(request, say), forPeople);
+async function sendAndPrint(request: ConsoleRequest, format?: Formatter): Promise<void> {
+  print(await sendConsoleRequest(request, say), format);
 }
 
-function wholeMilliseconds(text: string): number {
+function parseMilliseconds(text: string): number {
   if (/^\d{1,5}$/.test(text) && Number(text) <= 10_000) return Number(text);
   throw new InvalidArgumentError('allowed: an integer from 0 to 10000.');
 }

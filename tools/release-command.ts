@@ -15,7 +15,7 @@ const program = new Command('npm run release --')
   .showHelpAfterError('(run npm run release -- --help for usage)')
   .action(({ json }: { json: boolean }) => {
     const { folder, id, contentHash } = buildRelease({ root, releases: join(root, 'dist') });
-    const bytes = bytesBelow(folder);
+    const bytes = directorySize(folder);
     const text = json
       ? JSON.stringify({ folder, id, contentHash, bytes })
       : `${relative(process.cwd(), folder)}\nid ${id}\nhash ${contentHash}\n${(bytes / 1e6).toFixed(1)} MB`;
@@ -24,7 +24,7 @@ const program = new Command('npm run release --')
 addImageCommands(program, root);
 await program.parseAsync();
 
-function bytesBelow(folder: string): number {
+function directorySize(folder: string): number {
   return readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .reduce((bytes, entry) => bytes + statSync(join(entry.parentPath, entry.name)).size, 0);

@@ -8,12 +8,12 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readNodePins } from '../lib/image/pins.ts';
 import { git, readBlobs } from './git.ts';
-import { packagesBelow } from './installed-packages.ts';
+import { listInstalledPackages } from './installed-packages.ts';
 import { isSourceName, sourceFilesBelow } from './source-files.ts';
 import { isInstalled } from './user-folders.ts';
 
 /** Build scripts that affect the release's contents. */
-export const SHAPING_TOOLS = ['tools/pages.ts', 'tools/release-bundle.ts'];
+export const BUILD_SCRIPTS = ['tools/pages.ts', 'tools/release-bundle.ts'];
 const MANIFEST = 'package.json';
 const LOCKFILE = 'package-lock.json';
 
@@ -37,7 +37,7 @@ export interface ReleaseInputs {
  */
 export function hashReleaseInputs(root: string): string {
   const { files, manifest, packages } = readReleaseInputs(root);
-  const pinned = isInstalled(root) ? packagesBelow(root) : packages;
+  const pinned = isInstalled(root) ? listInstalledPackages(root) : packages;
   const hash = createHash('sha256');
   const add = (name: string, content: string | Buffer) =>
     hash.update(`${name}\0${Buffer.byteLength(content)}\0`).update(content);
@@ -49,17 +49,17 @@ export function hashReleaseInputs(root: string): string {
 
 /** Reads the inputs from the working tree. @param root the project root. */
 export function readReleaseInputs(root: string): ReleaseInputs {
-  const paths = [...sourceFilesBelow(root, 'app'), ...SHAPING_TOOLS].sort();
+  const paths = [...sourceFilesBelow(root, 'app'), ...BUILD_SCRIPTS].sort();
   return {
     files: new Map(paths.map((file) => [file, readFileSync(join(root, file))])),
-    manifest: shapingManifest(readJson(root, MANIFEST)),
-    packages: isInstalled(root) ? [] : shapingPackages(readJson(root, LOCKFILE)),
+    manifest: productionManifest(readJson(root, MANIFEST)),
+    packages: isInstalled(root) ? [] : productionPackages(readJson(root, LOCKFILE)),
   };
 }
 
 /** Reads the inputs from a commit. @param root the project root, which must be a git repository. */
 export function readReleaseInputsAt(commit: string, root: string): ReleaseInputs {
-  const listed = git(root, 'ls-tree', '-r', commit, '--', 'app', ...SHAPING_TOOLS, MANIFEST, LOCKFILE);
+  const listed = git(root, 'ls-tree', '-r', commit, '--', 'app', ...BUILD_SCRIPTS, MANIFEST, LOCKFILE);
   const found = [...listed.matchAll(/^\d+ blob ([0-9a-f]+)\t(.+)$/gm)].map(([, id = '', path = '']) => ({ id, path }));
   const contents = readBlobs(
     root,
@@ -69,8 +69,8 @@ export function readReleaseInputsAt(commit: string, root: string): ReleaseInputs
   const json = (path: string) => JSON.parse(all.get(path)?.toString() ?? '{}');
   return {
     files: new Map([...all].filter(([path]) => path.split('/').every(isSourceName) && !path.startsWith('package'))),
-    manifest: shapingManifest(json(MANIFEST)),
-    packages: shapingPackages(json(LOCKFILE)),
+    manifest: productionManifest(json(MANIFEST)),
+    packages: productionPackages(json(LOCKFILE)),
   };
 }
 
@@ -82,13 +82,13 @@ export function readPackage(root: string): Package {
 }
 
 /** Drops development-only fields from `package.json`, so that updating a linter does not require a new AMI. */
-function shapingManifest(manifest: Readonly<Record<string, unknown>>): ReleaseInputs['manifest'] {
-  const { description, devDependencies, scripts, ...shaping } = manifest;
-  return shaping;
+function productionManifest(manifest: Readonly<Record<string, unknown>>): ReleaseInputs['manifest'] {
+  const { description, devDependencies, scripts, ...production } = manifest;
+  return production;
 }
 
 /** Lists the lockfile's production packages, ignoring their download URLs. */
-function shapingPackages({ packages = {} }: Lockfile): readonly PinnedPackage[] {
+function productionPackages({ packages = {} }: Lockfile): readonly PinnedPackage[] {
   return Object.entries(packages)
     .filter(([path, { dev }]) => path !== '' && dev !== true)
     .map(([path, { version, integrity }]) => [path, version, integrity]);

@@ -24,7 +24,7 @@ import { isInstalled } from './user-folders.ts';
 const ID_CHARACTERS = 12;
 const RELEASES_KEPT = 3;
 /** No build takes this long, so an older temporary directory was left by a killed process. */
-const LEFT_OVER_MS_MIN = 3_600_000;
+const STALE_AFTER_MS = 3_600_000;
 /** The file that records the commit. It is not hashed, because many commits produce the same release. */
 const COMMIT_LABEL = 'commit';
 
@@ -46,7 +46,7 @@ export function buildRelease({ root, releases }: { root: string; releases: strin
   const contentHash = hashReleaseInputs(root);
   const id = contentHash.slice(0, ID_CHARACTERS);
   const folder = join(releases, `release-${id}`);
-  if (!isWhole(folder)) {
+  if (!isComplete(folder)) {
     mkdirSync(releases, { recursive: true });
     const building = mkdtempSync(join(releases, 'building-'));
     writeReleaseContent({ root, folder: building, release: id, ...readPackage(root) });
@@ -60,12 +60,12 @@ export function buildRelease({ root, releases }: { root: string; releases: strin
 }
 
 /** A build writes `release.json` last, just before it renames the directory into place. */
-function isWhole(folder: string): boolean {
+function isComplete(folder: string): boolean {
   return existsSync(join(folder, 'release.json'));
 }
 
 function putInPlace(building: string, folder: string): void {
-  if (existsSync(folder) && !isWhole(folder)) discard(folder);
+  if (existsSync(folder) && !isComplete(folder)) discard(folder);
   try {
     renameSync(building, folder);
   } catch (error) {
@@ -118,7 +118,7 @@ function removeOldReleases(releases: string, current: string): void {
   const old = others.slice(RELEASES_KEPT - 1);
   const commands = old.length === 0 ? [] : runningCommands();
   for (const { name } of old) if (!isInUse(name, commands)) discard(join(releases, name));
-  const begun = found.filter(({ name }) => /^(building|removed)-/.test(name));
-  for (const { name, changedAt } of begun)
-    if (Date.now() - changedAt > LEFT_OVER_MS_MIN) rmSync(join(releases, name), { recursive: true, force: true });
+  const tempDirs = found.filter(({ name }) => /^(building|removed)-/.test(name));
+  for (const { name, changedAt } of tempDirs)
+    if (Date.now() - changedAt > STALE_AFTER_MS) rmSync(join(releases, name), { recursive: true, force: true });
 }

@@ -9,12 +9,12 @@ export class SynthesisFailed extends Error {
 }
 
 /** Runs `run`. On a configuration or synthesis error, prints the message to stderr and sets exit code 1. */
-export async function reportFaults(run: () => unknown): Promise<void> {
+export async function reportConfigErrors(run: () => unknown): Promise<void> {
   try {
     await run();
   } catch (error) {
-    const isForPeople = [EnvironmentsWrong, NotBaked, SynthesisFailed].some((one) => error instanceof one);
-    if (!(error instanceof Error && isForPeople)) throw error;
+    const isExpected = [EnvironmentsWrong, NotBaked, SynthesisFailed].some((one) => error instanceof one);
+    if (!(error instanceof Error && isExpected)) throw error;
     process.stderr.write(`${error.message}\n`);
     process.exitCode = 1;
   }

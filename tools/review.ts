@@ -29,8 +29,8 @@ new Command('npm run review --')
   })
   .parse();
 
-function review(wanted: string | undefined, json: boolean): string {
-  const { base, snapshots, comparison } = compareWithCommit(wanted, process.cwd());
+function review(baseRef: string | undefined, json: boolean): string {
+  const { base, snapshots, comparison } = compareWithCommit(baseRef, process.cwd());
   const found = reviewChange(base, comparison, readSourceChanges(base, snapshots.operatorSettings, process.cwd()));
   return json ? `${JSON.stringify(found, null, 1)}\n` : reviewMarkdown(found);
 }

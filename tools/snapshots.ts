@@ -8,14 +8,14 @@ import { loadEnvironments } from '../regions/environments.ts';
 import { OPERATOR_SETTINGS_FILE, operatorSettingsText } from './guard/operator-settings.ts';
 import { filesBelow, SNAPSHOTS, snapshotsOf } from './guard/snapshot.ts';
 import { releaseText, SETTINGS_SNAPSHOT } from './images/recorded-file.ts';
-import { reportFaults } from './report-faults.ts';
+import { reportConfigErrors } from './report-faults.ts';
 import { synthesizeNow } from './topology/synthesize-now.ts';
 
 new Command('npm run snapshots --')
   .description(
     `Writes the templates and stack settings of all environments to ${SNAPSHOTS}, and all settings with their defaults to ${SETTINGS_SNAPSHOT}.`,
   )
-  .action(() => reportFaults(writeSnapshots))
+  .action(() => reportConfigErrors(writeSnapshots))
   .parse();
 
 function writeSnapshots(): void {

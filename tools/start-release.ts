@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { describeFileError, isFileError } from '../app/platform/file-errors.ts';
 import { ownerOfFolder } from '../app/platform/file-owner.ts';
 import { buildRelease } from './release.ts';
-import { cacheFolder, cacheOfUser, isInstalled, releasesFolder } from './user-folders.ts';
+import { cacheFolder, isInstalled, releasesFolder, userCacheFolder } from './user-folders.ts';
 
 class NoWritableFolder extends Error {
   override readonly name = 'NoWritableFolder';
@@ -29,7 +29,7 @@ export function buildForStart(root: string): StartRelease {
   const usesCheckout = !isInstalled(root) && ownerOfFolder(root) === undefined;
   const attempts = [
     ...(usesCheckout ? [() => buildBelow(cacheFolder(root), releasesFolder(root))] : []),
-    () => buildBelow(join(cacheOfUser(), 'picl-idp')),
+    () => buildBelow(join(userCacheFolder(), 'picl-idp')),
     // A system user or a container may have no home folder.
     () => buildBelow(privateFolder(join(tmpdir(), `picl-idp-${process.geteuid?.()}`))),
   ];

@@ -12,16 +12,16 @@ const startedAt = Date.now() - Math.round(performance.now());
 /** `EX_CONFIG`, which the box also uses for errors that a restart cannot fix. */
 const EXIT_CONFIG = 78;
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
-const asked = process.argv.slice(2);
+const args = process.argv.slice(2);
 const jars = lacksJars() ? await fetchJars() : undefined;
 const { buildForStart } = await import('./start-release.ts');
 const { folder, cache } = buildOrExit();
 // The box replaces this process, which frees the build's memory and lets signals reach the box itself.
-const parameters = ['--disable-warning=ExperimentalWarning', join(folder, 'box.js'), ...asked];
-if (jars !== undefined && asked.length > 0) parameters.push('--cassandra-jars', jars);
+const parameters = ['--disable-warning=ExperimentalWarning', join(folder, 'box.js'), ...args];
+if (jars !== undefined && args.length > 0) parameters.push('--cassandra-jars', jars);
 process.execve?.(process.execPath, [process.execPath, ...parameters], {
   ...process.env,
-  ...(jars !== undefined && asked.length === 0 ? { BOX_CASSANDRA_JARS: jars } : {}),
+  ...(jars !== undefined && args.length === 0 ? { BOX_CASSANDRA_JARS: jars } : {}),
   BOX_STARTED_AT: String(startedAt),
   // All processes share one compile cache, which speeds up later starts.
   NODE_COMPILE_CACHE: join(cache, 'node'),
@@ -29,9 +29,9 @@ process.execve?.(process.execPath, [process.execPath, ...parameters], {
 
 /** Whether Cassandra is requested without a path to its jars. The box validates all other options. */
 function lacksJars(): boolean {
-  if (asked.length === 0) return process.env['BOX_STORE'] === 'cassandra' && !process.env['BOX_CASSANDRA_JARS'];
+  if (args.length === 0) return process.env['BOX_STORE'] === 'cassandra' && !process.env['BOX_CASSANDRA_JARS'];
   const { values } = parseArgs({
-    args: asked,
+    args,
     strict: false,
     options: { store: { type: 'string' }, 'cassandra-jars': { type: 'string' }, help: { type: 'boolean', short: 'h' } },
   });

@@ -32,7 +32,7 @@ new Command('npm run synth --')
   .showHelpAfterError('(run npm run synth -- --help for usage)')
   .action(({ output, acknowledged }: { output: string; acknowledged: boolean }) => {
     if (!writeAssembly(output)) return;
-    const lines = acknowledged ? acknowledgedFindings(output) : counts(readAssembly(output));
+    const lines = acknowledged ? acknowledgedFindings(output) : resourceCountLines(readAssembly(output));
     process.stdout.write(`${lines.join('\n')}\n`);
   })
   .parse();
@@ -80,7 +80,7 @@ function runApp(output: string): number {
 }
 
 /** Formats the resource counts by environment and stack. */
-function counts(stacks: readonly AssembledStack[]): readonly string[] {
+function resourceCountLines(stacks: readonly AssembledStack[]): readonly string[] {
   const width = Math.max(...stacks.map(({ name }) => name.length)) + 2;
   const line = (name: string, resources: number) => `${name.padEnd(width)}${String(resources).padStart(5)}`;
   const lines = [...Map.groupBy(stacks, ({ environment }) => environment ?? 'release')].flatMap(([name, own]) => [
@@ -117,7 +117,7 @@ function acknowledgementsIn(metadata: string) {
       Object.entries(entry?.data ?? {}).map(([id, reason]) => ({
         rule: ruleOf(id),
         reason,
-        where: withoutPlace(path),
+        where: withoutEnvironmentAndRegion(path),
       })),
     ),
   );
@@ -129,6 +129,6 @@ function ruleOf(id: string): string {
 }
 
 /** A construct's path without environment and region: `/prod-us-east-1-data/Ring` is `data/Ring`, `/release-us-east-1/Ring` is `release/Ring`. */
-function withoutPlace(path: string): string {
+function withoutEnvironmentAndRegion(path: string): string {
   return path.replace(/^\/[a-z0-9]+-[a-z]{2}-[a-z]+-\d-/, '').replace(/^\/release-[a-z]{2}-[a-z]+-\d/, 'release');
 }

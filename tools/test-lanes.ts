@@ -16,7 +16,7 @@ interface LaneDescription {
 }
 
 /** A 12 GiB host reports at least this much memory. */
-const TWO_RINGS_BYTES = 11 * 2 ** 30;
+const TWO_CLUSTERS_MEMORY_BYTES = 11 * 2 ** 30;
 const NAMED = ['system', 'ring', 'rehearsal', 'drill'] as const;
 
 export const LANES: Readonly<Record<Lane, LaneDescription>> = {
@@ -36,7 +36,7 @@ export const LANES: Readonly<Record<Lane, LaneDescription>> = {
   ring: {
     command: 'npm run test:ring',
     files: ['**/*.ring.test.ts'],
-    workers: totalmem() < TWO_RINGS_BYTES ? '1' : '2',
+    workers: totalmem() < TWO_CLUSTERS_MEMORY_BYTES ? '1' : '2',
   },
   /** Needs root, 12 GiB of memory and the prerequisites of `npm run rehearse`. A rehearsal uses the entire host. */
   rehearsal: { command: 'npm run test:rehearsal', files: ['**/*.rehearsal.test.ts'], workers: '1' },

@@ -1,7 +1,7 @@
 /** The parts of CI: which commands and test files each runs. `.ci/run` runs the default parts, `.ci/run full` the others. */
 
 import { globSync } from 'node:fs';
-import { ROWS } from './prove/rows/all.ts';
+import { SCENARIOS } from './prove/rows/all.ts';
 import { type Lane, laneOf } from './test-lanes.ts';
 
 export const DEFAULT_PARTS = ['plain', 'system', 'cassandra-core'] as const;
@@ -33,7 +33,7 @@ const PART_OF_LANE: Readonly<Record<Lane, Part>> = {
 export function commandsOf(part: Part): readonly (readonly string[])[] {
   if (part === 'plain') return [['test']];
   if (part === 'proofs') {
-    const rows = ROWS.filter(({ isLong }) => isLong).map(({ name }) => name);
+    const rows = SCENARIOS.filter(({ isLong }) => isLong).map(({ name }) => name);
     return [['prove', '--', '--safety-only', '--scale', '0.01', '--seed', '1', '--only', ...rows]];
   }
   const files = globSync('test/**/*.test.ts')

@@ -8,7 +8,7 @@ import { resolve } from 'node:path';
 import { buildArgv, run } from 'jest';
 import { LANES, type Lane } from './test-lanes.ts';
 
-const LEFT_OPEN_MS_MAX = 5000;
+const OPEN_HANDLES_TIMEOUT_MS = 5000;
 
 const [lane, ...parameters] = process.argv.slice(2) as [Lane, ...string[]];
 
@@ -29,4 +29,4 @@ setTimeout(() => {
   const open = process.getActiveResourcesInfo().join(', ');
   process.stderr.write(`exiting although tests left handles open: ${open}\n`);
   process.exit();
-}, LEFT_OPEN_MS_MAX).unref();
+}, OPEN_HANDLES_TIMEOUT_MS).unref();

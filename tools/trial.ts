@@ -5,12 +5,12 @@
 
 import { Command } from 'commander';
 import { explain } from '../app/operator/explain.ts';
-import { EXIT_FAULT, EXIT_OK, jsonOption } from '../app/operator/options.ts';
-import { placeOf, readAssembly, stacksOf } from '../operator/assembly.ts';
+import { EXIT_FAILURE, EXIT_OK, jsonOption } from '../app/operator/options.ts';
+import { accountAndRegionOf, readAssembly, stacksOf } from '../operator/assembly.ts';
 import { assemblyOption, type TemplatesOptions } from '../operator/options.ts';
 import { loadEnvironment } from '../regions/environments.ts';
 import { startMoto } from './moto/moto.ts';
-import { isSound, reportJson, reportLines } from './trial/report.ts';
+import { reportJson, reportLines, trialPassed } from './trial/report.ts';
 import { tryDeploy } from './trial/try-deploy.ts';
 
 /** The stacks that bake images belong to no environment. */
@@ -28,7 +28,7 @@ await new Command('npm run trial --')
   .action(async (environment: string, options: TemplatesOptions) => {
     process.exitCode = await trialDeploy(environment, options).catch((error: unknown) => {
       console.error(`trial: ${explain(error)}`);
-      return EXIT_FAULT;
+      return EXIT_FAILURE;
     });
   })
   .parseAsync();
@@ -38,12 +38,12 @@ async function trialDeploy(environment: string, { assembly, json }: TemplatesOpt
   const stacks =
     environment === RELEASES ? all.filter((one) => one.environment === undefined) : stacksOf(all, environment);
   const zones = environment === RELEASES ? [] : [loadEnvironment(environment).publicZone];
-  const moto = await startMoto({ accountId: placeOf(stacks).account, managedPolicies: true });
+  const moto = await startMoto({ accountId: accountAndRegionOf(stacks).account, managedPolicies: true });
   try {
     const trial = await tryDeploy(moto, stacks, zones, ({ name }) => showProgress(`created ${name}`));
     showProgress('');
     console.log(json ? JSON.stringify(reportJson(trial), null, 1) : reportLines(trial).join('\n'));
-    return isSound(trial) ? EXIT_OK : EXIT_FAULT;
+    return trialPassed(trial) ? EXIT_OK : EXIT_FAILURE;
   } finally {
     await moto.stop();
   }

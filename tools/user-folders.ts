@@ -13,7 +13,7 @@ export function isInstalled(root: string): boolean {
 
 /** @param root the project root. */
 export function cacheFolder(root: string): string {
-  return isInstalled(root) ? join(cacheOfUser(), 'picl-idp') : join(root, '.cache');
+  return isInstalled(root) ? join(userCacheFolder(), 'picl-idp') : join(root, '.cache');
 }
 
 /** @param root the project root. */
@@ -22,7 +22,7 @@ export function releasesFolder(root: string): string {
 }
 
 /** Returns the user's cache directory. The XDG Base Directory Specification requires ignoring a relative path. */
-export function cacheOfUser(): string {
+export function userCacheFolder(): string {
   const { XDG_CACHE_HOME: folder = '' } = process.env;
   return isAbsolute(folder) ? folder : join(homedir(), '.cache');
 }

@@ -3,13 +3,13 @@
 const EMAIL_CHARACTERS_MAX = 255;
 /** Control and format characters, surrogates, private use, unassigned characters, and spaces of every kind. */
 const INVISIBLE = /[\p{C}\p{Z}]/u;
-const BEYOND_ASCII = /[\u{80}-\u{10ffff}]/gu;
+const NON_ASCII = /[\u{80}-\u{10ffff}]/gu;
 const LOCAL_PART = /^[a-zA-Z0-9.!#$%&'*+\-/=?^_`{|}~]+$/;
 /** At least two non-empty labels of letters, digits and hyphens. A label cannot start or end with a hyphen. */
 const DOMAIN = /^[a-zA-Z0-9](?:[a-zA-Z0-9-]*[a-zA-Z0-9])?(?:\.[a-zA-Z0-9](?:[a-zA-Z0-9-]*[a-zA-Z0-9])?)+$/;
 
 /** Matches addresses that have more than one encoding: those with non-ASCII characters or a Punycode domain. */
-const SPELLED_OTHERWISE = /[\u{80}-\u{10ffff}]|xn--/iu;
+const INTERNATIONALIZED = /[\u{80}-\u{10ffff}]|xn--/iu;
 const IPV4 = /^[\d.]+$/;
 
 /**
@@ -19,7 +19,7 @@ const IPV4 = /^[\d.]+$/;
  */
 export function normalizeEmail(email: string): string {
   const lower = email.toLowerCase();
-  if (!SPELLED_OTHERWISE.test(lower)) return lower;
+  if (!INTERNATIONALIZED.test(lower)) return lower;
   const at = email.lastIndexOf('@') + 1;
   const local = email.slice(0, at).toLowerCase().normalize('NFC');
   // Email is sent to the domain as typed. Lowercasing first could change the domain: a final Σ lowercases to ς, but
@@ -34,7 +34,7 @@ export function normalizeEmail(email: string): string {
 
 /** @returns the Punycode form, or undefined if the input is not a valid internationalized domain name. @see UTS 46 */
 function asciiDomain(domain: string): string | undefined {
-  if (!DOMAIN.test(domain.replace(BEYOND_ASCII, 'x'))) return undefined;
+  if (!DOMAIN.test(domain.replace(NON_ASCII, 'x'))) return undefined;
   try {
     const { hostname } = new URL(`http://${domain}`);
     // Non-Latin digits can normalize to an IPv4 address.
@@ -53,7 +53,7 @@ function asciiDomain(domain: string): string | undefined {
  */
 export function isEmailAddress(email: string): boolean {
   if (email.length > EMAIL_CHARACTERS_MAX || INVISIBLE.test(email)) return false;
-  const ascii = email.normalize('NFC').replace(BEYOND_ASCII, 'x');
+  const ascii = email.normalize('NFC').replace(NON_ASCII, 'x');
   const at = ascii.indexOf('@');
   return at >= 1 && LOCAL_PART.test(ascii.slice(0, at)) && DOMAIN.test(ascii.slice(at + 1));
 }

@@ -6,10 +6,10 @@
 /**
  * Returns the account's generation after a password change or reset.
  * @param now ms since the epoch.
- * @param seen the current generation. The result is greater even if the local clock is behind.
+ * @param current the current generation. The result is greater even if the local clock is behind.
  */
-export function nextGeneration(now: number, seen: number): number {
-  return Math.max(now, seen + 1);
+export function nextGeneration(now: number, current: number): number {
+  return Math.max(now, current + 1);
 }
 
 /**

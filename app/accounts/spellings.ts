@@ -29,8 +29,8 @@ export function likelySpellings({
   spelling,
   spellingGeneration,
 }: SpelledAccount): readonly [string, ...string[]] {
-  const [likeliest, rightFor] = spelling === undefined ? [email, createdAt] : [spelling, spellingGeneration];
-  if (rightFor === generation) return [likeliest];
+  const [likeliest, confirmedGeneration] = spelling === undefined ? [email, createdAt] : [spelling, spellingGeneration];
+  if (confirmedGeneration === generation) return [likeliest];
   const others = new Set([email, email.toLowerCase()]);
   others.delete(likeliest);
   return [likeliest, ...others];

@@ -1,6 +1,6 @@
 /** Extracts the application and operating system names from a User-Agent header. */
 
-interface KnownProgram {
+interface ParsedUserAgent {
   readonly program: string | undefined;
   readonly system: string | undefined;
 }
@@ -29,10 +29,10 @@ const SYSTEMS = [
 ] as const;
 
 /** Non-browser clients start the header with their product name. */
-const OWN_NAME = /^(?!Mozilla\/)([A-Za-z][\w.-]{0,39})(?:\/|$)/;
+const PRODUCT_NAME = /^(?!Mozilla\/)([A-Za-z][\w.-]{0,39})(?:\/|$)/;
 
-export function knownProgram(userAgent: string): KnownProgram {
+export function parseUserAgent(userAgent: string): ParsedUserAgent {
   const nameIn = (names: readonly (readonly [RegExp, string])[]) =>
     names.find(([pattern]) => pattern.test(userAgent))?.[1];
-  return { program: nameIn(PROGRAMS) ?? OWN_NAME.exec(userAgent)?.[1], system: nameIn(SYSTEMS) };
+  return { program: nameIn(PROGRAMS) ?? PRODUCT_NAME.exec(userAgent)?.[1], system: nameIn(SYSTEMS) };
 }

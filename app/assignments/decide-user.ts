@@ -70,9 +70,9 @@ export function decideUser(
   { newUsers }: { readonly newUsers: boolean },
 ): UserDecision {
   if (known === undefined) return newUsers ? { decision: 'assign', user: claims } : refuse('new-users-disabled');
-  const refusal = refusalOf(known, claims);
+  const refusal = findRefusal(known, claims);
   if (refusal !== undefined) return refuse(refusal);
-  const user = raised(known, claims);
+  const user = mergeClaims(known, claims);
   if (!known.hasNode || user.clientState !== known.clientState) return { decision: 'assign', user };
   const isSame = user.generation === known.generation && user.keysChangedAt === known.keysChangedAt;
   return isSame ? { decision: 'accept' } : { decision: 'raise', user };
@@ -82,12 +82,12 @@ function refuse(refusal: Refusal): UserDecision {
   return { decision: 'refuse', refusal, isFinal: FINAL_REFUSALS.has(refusal) };
 }
 
-function refusalOf(known: KnownUser, claims: UserClaims): Refusal | undefined {
+function findRefusal(known: KnownUser, claims: UserClaims): Refusal | undefined {
   const { generation, keysChangedAt } = claims;
   if (keysChangedAt > known.keysChangedAt && generation > 0n && generation < keysChangedAt)
     return 'keys-newer-than-generation';
-  const ofClientState = claims.clientState === known.clientState ? undefined : clientStateRefusal(known, claims);
-  if (ofClientState !== undefined) return ofClientState;
+  const stateRefusal = claims.clientState === known.clientState ? undefined : clientStateRefusal(known, claims);
+  if (stateRefusal !== undefined) return stateRefusal;
   // Reject a retired user even if the credential has no generation.
   const isRetired = known.generation === RETIRED_GENERATION;
   if ((generation > 0n || isRetired) && generation < known.generation) return 'old-generation';
@@ -104,7 +104,7 @@ function clientStateRefusal(known: KnownUser, claims: UserClaims): Refusal | und
 }
 
 /** Merges the claims into the stored user. If the credential has no generation, newer keys imply a password change. */
-function raised(known: KnownUser, { generation, keysChangedAt, clientState }: UserClaims): UserClaims {
+function mergeClaims(known: KnownUser, { generation, keysChangedAt, clientState }: UserClaims): UserClaims {
   const claimedGeneration = generation === 0n && keysChangedAt > known.keysChangedAt ? keysChangedAt : generation;
   return {
     generation: claimedGeneration > known.generation ? claimedGeneration : known.generation,

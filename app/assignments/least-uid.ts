@@ -6,7 +6,7 @@
 /**
  * 2026-01-01. MySQL-backed storage servers require uids below 2^31, which the seconds since this date reach in 2094.
  */
-const NUMBERS_SINCE = Date.UTC(2026, 0, 1);
+const UID_EPOCH_MS = Date.UTC(2026, 0, 1);
 
 /**
  * Returns the minimum uid for a new user. Storage servers key data by uid, so reusing one would expose another user's
@@ -14,5 +14,5 @@ const NUMBERS_SINCE = Date.UTC(2026, 0, 1);
  * @param now ms since the epoch
  */
 export function leastUid(now: number): number {
-  return Math.max(1, Math.floor((now - NUMBERS_SINCE) / 1000));
+  return Math.max(1, Math.floor((now - UID_EPOCH_MS) / 1000));
 }

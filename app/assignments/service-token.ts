@@ -25,11 +25,11 @@ export interface ServiceToken {
 export function createTokenSigner(
   secret: string,
 ): (payload: Readonly<Record<string, unknown>> & { readonly salt: string }) => ServiceToken {
-  const signingKey = signingKeyOf(secret);
+  const signingKey = deriveSigningKey(secret);
   return (payload) => {
     const bytes = Buffer.from(JSON.stringify(payload));
     const id = base64(Buffer.concat([bytes, hmacSha256(signingKey, bytes)]));
-    return { id, key: hawkKeyOf(secret, { id, salt: payload.salt }) };
+    return { id, key: deriveHawkKey(secret, { id, salt: payload.salt }) };
   };
 }
 
@@ -43,17 +43,17 @@ export function openServiceToken(
 ): { readonly payload: Readonly<Record<string, unknown>>; readonly key: string } | undefined {
   const bytes = Buffer.from(id, 'base64url');
   const [content, signature] = [bytes.subarray(0, -SIGNATURE_BYTES), bytes.subarray(-SIGNATURE_BYTES)];
-  const expected = hmacSha256(signingKeyOf(secret), content);
+  const expected = hmacSha256(deriveSigningKey(secret), content);
   if (signature.length !== SIGNATURE_BYTES || !timingSafeEqual(signature, expected)) return undefined;
   const payload = JSON.parse(content.toString()) as Readonly<Record<string, unknown>>;
-  return { payload, key: hawkKeyOf(secret, { id, salt: String(payload['salt']) }) };
+  return { payload, key: deriveHawkKey(secret, { id, salt: String(payload['salt']) }) };
 }
 
-function signingKeyOf(secret: string): Buffer {
+function deriveSigningKey(secret: string): Buffer {
   return hkdfSha256(secret, { salt: '', info: SIGNING_INFO });
 }
 
-function hawkKeyOf(secret: string, { id, salt }: { readonly id: string; readonly salt: string }): string {
+function deriveHawkKey(secret: string, { id, salt }: { readonly id: string; readonly salt: string }): string {
   return base64(hkdfSha256(secret, { salt, info: DERIVATION_INFO + id }));
 }
 

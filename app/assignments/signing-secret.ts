@@ -16,12 +16,12 @@ import {
 
 const KEY_BYTES = 32;
 /** How long a replaced secret is retained: the maximum token lifetime plus two hours of clock skew. */
-const NEEDED_SECONDS = 86_400 + 7200;
+const RETENTION_SECONDS = 86_400 + 7200;
 /**
  * The placeholder start time (year 2100, in epoch seconds) of a secret that its node does not accept yet. Every release
  * treats it as inactive.
  */
-const WHEN_TAKEN = 4_102_444_800;
+const PENDING_SINCE = 4_102_444_800;
 
 export const signingSecretSchema = z.strictObject({
   /** Used as text. */
@@ -89,12 +89,15 @@ export function withNewNodeSecret(secret: SigningSecret, { node, now, from, othe
   const seconds = Math.floor(now / 1000);
   const signing = own.filter(({ since }) => since <= seconds);
   // A secret stops signing when the next one starts.
-  const needed = signing.filter((_, index) => (signing[index + 1]?.since ?? seconds) > seconds - NEEDED_SECONDS);
+  const needed = signing.filter((_, index) => (signing[index + 1]?.since ?? seconds) > seconds - RETENTION_SECONDS);
   if (needed.length === NODE_SECRETS_MAX)
     throw new RangeError(`${node} already has the maximum of ${NODE_SECRETS_MAX} secrets, and all may still be in use`);
-  const asked = from === undefined ? WHEN_TAKEN : Math.floor(from / 1000);
+  const requestedSince = from === undefined ? PENDING_SINCE : Math.floor(from / 1000);
   // Storage nodes identify secrets by their timestamp, so each needs a different second.
-  const since = Math.max(needed.length === 0 ? Math.min(asked, seconds) : asked, ...needed.map((one) => one.since + 1));
+  const since = Math.max(
+    needed.length === 0 ? Math.min(requestedSince, seconds) : requestedSince,
+    ...needed.map((one) => one.since + 1),
+  );
   const text = pendingSecretOf(own, seconds) ?? randomBytes(KEY_BYTES).toString('hex');
   const renewed = [...needed, { since, secret: text }];
   return { ...secret, nodeSecrets: { kind: 'listed', nodes: { ...nodeSecrets.nodes, [node]: renewed } } };
@@ -105,7 +108,7 @@ export function pendingSecrets({ nodeSecrets }: SigningSecret): ReadonlyMap<stri
   const listed = nodeSecrets.kind === 'listed' ? Object.entries(nodeSecrets.nodes) : [];
   return new Map(
     listed.flatMap(([node, secrets]) =>
-      secrets.filter(({ since }) => since >= WHEN_TAKEN).map(({ secret }) => [node, secret] as const),
+      secrets.filter(({ since }) => since >= PENDING_SINCE).map(({ secret }) => [node, secret] as const),
     ),
   );
 }
@@ -114,7 +117,7 @@ export function pendingSecrets({ nodeSecrets }: SigningSecret): ReadonlyMap<stri
 export function withoutPendingSecret(secret: SigningSecret, node: string): SigningSecret {
   const { nodeSecrets } = secret;
   if (nodeSecrets.kind !== 'listed' || !pendingSecrets(secret).has(node)) return secret;
-  const known = datedSecrets(nodeSecrets, node).filter(({ since }) => since < WHEN_TAKEN);
+  const known = datedSecrets(nodeSecrets, node).filter(({ since }) => since < PENDING_SINCE);
   return { ...secret, nodeSecrets: { kind: 'listed', nodes: { ...nodeSecrets.nodes, [node]: known } } };
 }
 
@@ -123,6 +126,6 @@ export function withAcceptedSecret(
   secret: SigningSecret,
   { node, taken, now }: { readonly node: string; readonly taken: string; readonly now: number },
 ): SigningSecret {
-  const waits = pendingSecrets(secret).get(node) === taken;
-  return waits ? withNewNodeSecret(secret, { node, now, from: now, others: 'kept' }) : secret;
+  const isPending = pendingSecrets(secret).get(node) === taken;
+  return isPending ? withNewNodeSecret(secret, { node, now, from: now, others: 'kept' }) : secret;
 }

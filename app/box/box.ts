@@ -16,37 +16,37 @@ import { trackNewFiles } from '../platform/file-owner.ts';
 import { EXIT_CONFIG } from '../platform/lifecycle.ts';
 import type { LogFields } from '../platform/log-fields.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
-import { type BoxCertificate, openCertificate, trustedAuthorities } from './certificate.ts';
+import { type BoxCertificate, buildCaBundle, openCertificate } from './certificate.ts';
 import type { BoxConfig } from './config.ts';
 import { checkData, expectKeyring, expectRecords } from './data-checks.ts';
 import {
   type DataFolder,
   DataFolderInvalid,
+  ensureStorageNodeSecret,
   openDataFolder,
-  secureStorageNode,
   writeOperatorsFile,
 } from './data-folder.ts';
 import { createHealth, serveHealth } from './health.ts';
 import { healthChecksOf, request } from './health-checks.ts';
-import { listenHostOf, proxiesInFront } from './listening.ts';
+import { listenHostOf, trustedProxyCount } from './listening.ts';
 import { hasMailSink } from './mail-settings.ts';
 import { followMove } from './move.ts';
 import { readBox } from './options.ts';
 import { type Output, openOutput, printReady } from './output.ts';
 import { storageHostOf, storageNodeOf, storagePort, withStorageNode } from './own-storage.ts';
 import { findPorts, type RequestedPort } from './ports.ts';
-import type { RingAccess, RingPorts } from './ring/ring.ts';
-import { forkRole, isRefusedConfig } from './role-process.ts';
+import type { BoxCassandraPorts, CassandraConnection } from './ring/ring.ts';
+import { forkRole, isConfigExitCode } from './role-process.ts';
 import { type BoxPlan, type BoxPorts, planBox, type Role } from './roles.ts';
 import { startFailureOf } from './start-errors.ts';
 import { startWarnings } from './start-warnings.ts';
-import { readStorageBefore, type StorageBefore } from './storage-before.ts';
-import { followRotations, startPurging } from './storage-nodes.ts';
+import { readStorageHistory, type StorageHistory } from './storage-before.ts';
+import { startPurging, watchRotations } from './storage-nodes.ts';
 
-const ASK_EVERY_MS = 100;
+const POLL_INTERVAL_MS = 100;
 /** Startup time per store after which the box logs an error. The box keeps waiting afterwards. */
-const READY_MS_MAX = { sqlite: 60_000, cassandra: 180_000 } as const;
-const EXIT_FAULT = 1;
+const SLOW_START_MS = { sqlite: 60_000, cassandra: 180_000 } as const;
+const EXIT_FAILURE = 1;
 
 /**
  * Runs the box until it receives SIGTERM or SIGINT.
@@ -88,23 +88,23 @@ export async function runBox({
         ? await openCertificate(join(config.BOX_DATA_FOLDER, 'https'), Date.now(), listenHost)
         : undefined;
     const { nodeSecrets } = await readJsonSecret(data.secrets.tokenSigning, signingSecretSchema);
-    const before = readStorageBefore(data, nodeSecrets);
-    const wishes = wishedPorts(config, before);
-    const ports = await findPorts(wishes, {
+    const before = readStorageHistory(data, nodeSecrets);
+    const portRequests = requestedPorts(config, before);
+    const ports = await findPorts(portRequests, {
       webhead: listenHost,
       tokenserver: listenHost,
       mailHttp: listenHost,
       syncstorage: storageHostOf(config),
     });
-    const isStoragePortTaken = isTaken(wishes.syncstorage, ports.syncstorage);
-    const settled = withStorageNode(config, wishes.syncstorage, ports.syncstorage);
+    const isStoragePortTaken = isTaken(portRequests.syncstorage, ports.syncstorage);
+    const effectiveConfig = withStorageNode(config, portRequests.syncstorage, ports.syncstorage);
     const { addresses } = before;
-    await secureStorageNode(data, storageNodeOf(settled, ports.syncstorage), {
+    await ensureStorageNodeSecret(data, storageNodeOf(effectiveConfig, ports.syncstorage), {
       isOwn: ports.syncstorage !== 0,
       addresses,
     });
     const output = await openOutput(config.BOX_DATA_FOLDER);
-    const proxies = proxiesInFront(config);
+    const proxies = trustedProxyCount(config);
     output.log.info(
       { host: listenHost, proxies },
       'listening; client IP addresses are read from behind this many trusted proxies',
@@ -113,14 +113,14 @@ export async function runBox({
     for (const warning of dataWarnings) output.log.warn(warning);
     if (certificate?.isReplaced === true)
       output.log.warn(`the HTTPS certificate was replaced: import ${certificate.authorityFile} into browsers again`);
-    const readyMsMax = READY_MS_MAX[store];
+    const readyMsMax = SLOW_START_MS[store];
     const slow = setTimeout(() => output.log.error({ readyMsMax }, 'not ready yet; see the lines above'), readyMsMax);
     const extraFile = environment['NODE_EXTRA_CA_CERTS'];
-    const trustedFile = certificate && (await trustedAuthorities(certificate, extraFile));
+    const trustedFile = certificate && (await buildCaBundle(certificate, extraFile));
     const authorityFile = certificate?.authorityFile;
     const ca = authorityFile === undefined ? undefined : readFileSync(authorityFile, 'utf8');
     const start = {
-      config: settled,
+      config: effectiveConfig,
       data,
       ports,
       output,
@@ -132,8 +132,8 @@ export async function runBox({
       isStoragePortTaken,
     };
     const plan = await startAll(start);
-    const places = { ...plan, isStoragePortTaken, storageBefore: before, storagePort: ports.syncstorage };
-    for (const doubt of startWarnings({ parameters, environment }, config, places)) output.log.warn(doubt);
+    const endpoints = { ...plan, isStoragePortTaken, storageBefore: before, storagePort: ports.syncstorage };
+    for (const doubt of startWarnings({ parameters, environment }, config, endpoints)) output.log.warn(doubt);
     await awaitRoles(plan, start, handOverNewFiles);
     clearTimeout(slow);
     printReady({ ...plan, authorityFile }, Date.now() - startedAt);
@@ -158,25 +158,32 @@ function checkTemporaryFolder(): void {
 }
 
 /** Whether a port was requested but is already in use. */
-function isTaken(wish: RequestedPort | undefined, found: number): boolean {
-  return wish !== undefined && found === 0;
+function isTaken(requested: RequestedPort | undefined, found: number): boolean {
+  return requested !== undefined && found === 0;
 }
 
-type Ports = BoxPorts & RingPorts;
+type Ports = BoxPorts & BoxCassandraPorts;
 
-function wishedPorts(config: BoxConfig, before: StorageBefore): Record<keyof Ports, RequestedPort | undefined> {
+function requestedPorts(config: BoxConfig, before: StorageHistory): Record<keyof Ports, RequestedPort | undefined> {
   const { BOX_PORT, BOX_MAIL_PORT, BOX_TOKEN_PORT } = config;
-  const ofRing = { ringClients: 0, ringNodes: 0, ringManagement: 0, ringJmx: 0 };
+  const cassandraPorts = { ringClients: 0, ringNodes: 0, ringManagement: 0, ringJmx: 0 };
   // Prefer the same token server port on every start, because browsers remember the URL.
   const next = Math.max(BOX_PORT, BOX_MAIL_PORT) + 1;
   // A reverse proxy in front of all services is configured with fixed ports.
   const isFixed = config.BOX_PRODUCTION && config.BOX_URL !== undefined;
   const tokenserver = BOX_TOKEN_PORT ?? (BOX_PORT === 0 ? 0 : isFixed ? next : { from: next });
   const own = { webhead: BOX_PORT, mailHttp: hasMailSink(config) ? BOX_MAIL_PORT : 0, tokenserver };
-  return { ...own, syncstorage: storagePort(config, before), mailSmtp: 0, dbwriter: 0, keysigner: 0, ...ofRing };
+  return {
+    ...own,
+    syncstorage: storagePort(config, before),
+    mailSmtp: 0,
+    dbwriter: 0,
+    keysigner: 0,
+    ...cassandraPorts,
+  };
 }
 
-interface Start {
+interface StartContext {
   readonly config: BoxConfig;
   readonly data: DataFolder;
   readonly ports: Ports;
@@ -191,21 +198,22 @@ interface Start {
 }
 
 /** Installs the shutdown handlers and starts all processes. Cassandra is ready before its clients start. */
-async function startAll(start: Start): Promise<BoxPlan> {
+async function startAll(start: StartContext): Promise<BoxPlan> {
   const { config, data, ports, output, release, certificate, trustedFile } = start;
   const children: Child[] = [];
-  const ending = createEnding(children, async () => {
+  const shutdown = createShutdown(children, async () => {
     await output.ended();
     data.release();
   });
-  process.on('SIGTERM', () => void ending.end(0));
-  process.on('SIGINT', () => void ending.end(0));
-  const ring = config.BOX_STORE === 'cassandra' ? await raiseRing(start, { children, ending }) : undefined;
+  process.on('SIGTERM', () => void shutdown.exit(0));
+  process.on('SIGINT', () => void shutdown.exit(0));
+  const ring =
+    config.BOX_STORE === 'cassandra' ? await bringUpCassandra(start, { children, ending: shutdown }) : undefined;
   const plan = planBox(config, { ports, data, release, ring, certificate, trustedFile });
   await followMove({ data, plan, log: output.log });
   const healthUrl = await startHealth(plan, start);
   // A shutdown signal arrived during `followMove`.
-  if (ending.hasBegun()) return new Promise(() => undefined);
+  if (shutdown.hasBegun()) return new Promise(() => undefined);
   for (const { name, settings: own, nodeFlags } of plan.roles) {
     const settings = name === 'webhead' ? { ...own, BOX_HEALTH_URL: healthUrl } : own;
     const program = join(release, `${name}.js`);
@@ -214,24 +222,27 @@ async function startAll(start: Start): Promise<BoxPlan> {
         name,
         start: () => forkRole({ program, settings, nodeFlags, output: output.follow }),
         log: output.log,
-        isHopeless: isRefusedConfig,
+        isHopeless: isConfigExitCode,
         onHopeless: () => {
           output.log.fatal({ process: name }, 'a process rejected its configuration');
-          void ending.end(EXIT_CONFIG);
+          void shutdown.exit(EXIT_CONFIG);
         },
       }),
     );
   }
   if (plan.tokensUrl !== undefined) {
     const program = join(release, 'picl-idp.js');
-    children.push(followRotations({ reference: data.secrets.tokenSigning, log: output.log }));
+    children.push(watchRotations({ reference: data.secrets.tokenSigning, log: output.log }));
     children.push(startPurging({ program, folder: config.BOX_DATA_FOLDER, log: output.log }));
   }
   return plan;
 }
 
 /** @returns the URL from which the webhead fetches the health check results */
-function startHealth(plan: BoxPlan, { config, data, keyring, ca, output, isStoragePortTaken }: Start): Promise<string> {
+function startHealth(
+  plan: BoxPlan,
+  { config, data, keyring, ca, output, isStoragePortTaken }: StartContext,
+): Promise<string> {
   const databases = [
     ...(config.BOX_STORE === 'cassandra' ? [] : [data.sqliteFile]),
     ...(plan.storageUrl === undefined ? [] : [data.recordsFile]),
@@ -243,18 +254,18 @@ function startHealth(plan: BoxPlan, { config, data, keyring, ca, output, isStora
 }
 
 /** Starts and initializes Cassandra. The promise never resolves if the box is shutting down. */
-async function raiseRing(
-  { config, data, ports, keyring, output: { log } }: Start,
-  { children, ending }: { children: Child[]; ending: Ending },
-): Promise<RingAccess> {
-  const fail = (what: LogFields) => {
-    log.fatal({ ...what, logFolder: join(data.ringFolder, 'log') }, 'failed to start Cassandra');
-    void ending.end(startFailureOf(what.err)?.exitCode ?? EXIT_FAULT);
+async function bringUpCassandra(
+  { config, data, ports, keyring, output: { log } }: StartContext,
+  { children, ending: shutdown }: { children: Child[]; ending: Shutdown },
+): Promise<CassandraConnection> {
+  const fail = (fields: LogFields) => {
+    log.fatal({ ...fields, logFolder: join(data.ringFolder, 'log') }, 'failed to start Cassandra');
+    void shutdown.exit(startFailureOf(fields.err)?.exitCode ?? EXIT_FAILURE);
   };
   try {
     // Imported lazily, because most boxes use SQLite.
-    const { startRing } = await import('./ring/ring.ts');
-    const ring = await startRing({
+    const { startBoxCassandra } = await import('./ring/ring.ts');
+    const ring = await startBoxCassandra({
       folder: data.ringFolder,
       secretsFolder: data.secretsFolder,
       jarsFolder: config.BOX_CASSANDRA_JARS ?? '',
@@ -267,28 +278,28 @@ async function raiseRing(
     children.push(ring.child);
     await ring.bringUp();
     await expectKeyring(data, keyring);
-    if (!ending.hasBegun()) return ring.access;
+    if (!shutdown.hasBegun()) return ring.access;
   } catch (error) {
     // Errors are expected during shutdown, and the stopping processes log their own.
-    if (!ending.hasBegun()) fail({ err: error });
+    if (!shutdown.hasBegun()) fail({ err: error });
   }
   return new Promise(() => undefined);
 }
 
-interface Ending {
+interface Shutdown {
   hasBegun(): boolean;
   /** Stops the child processes in reverse start order, then exits. A second call exits immediately. */
-  end(code: number): Promise<void>;
+  exit(code: number): Promise<void>;
 }
 
-function createEnding(children: readonly Child[], release: () => Promise<void>): Ending {
+function createShutdown(children: readonly Child[], release: () => Promise<void>): Shutdown {
   let hasBegun = false;
   return {
     hasBegun: () => hasBegun,
-    end: async (code) => {
-      if (hasBegun) process.exit(EXIT_FAULT);
+    exit: async (code) => {
+      if (hasBegun) process.exit(EXIT_FAILURE);
       hasBegun = true;
-      for (const child of children) child.expectEnd();
+      for (const child of children) child.expectExit();
       for (const child of [...children].reverse()) await child.stop();
       await release();
       process.exit(code);
@@ -300,10 +311,10 @@ function createEnding(children: readonly Child[], release: () => Promise<void>):
  * Waits for each role in dependency order. A webhead that is polled too early would log errors about its dependencies.
  * @param onServing called after each role is ready and has created its files
  */
-async function awaitRoles({ roles, publicUrl }: BoxPlan, start: Start, onServing: () => void): Promise<void> {
+async function awaitRoles({ roles, publicUrl }: BoxPlan, start: StartContext, onServing: () => void): Promise<void> {
   const { data, ports, certificate, ca } = start;
   for (const role of roles) {
-    while (!(await isServing(role, ca))) await wait(ASK_EVERY_MS);
+    while (!(await isServing(role, ca))) await wait(POLL_INTERVAL_MS);
     // Write these marker files only now, because later starts treat them as evidence that the database existed.
     if (role.name === 'dbwriter') {
       const certificateFile = certificate?.certificateFile;

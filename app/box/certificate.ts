@@ -4,8 +4,8 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { dirname, join } from 'node:path';
-import { createAuthority, createNodeCertificate, type RingNodeIdentity } from '../operator/keys/ring-certificates.ts';
-import { hostOnThisMachine, withoutBrackets } from '../platform/addresses.ts';
+import { type CertificateIdentity, createCa, createNodeCertificate } from '../operator/keys/ring-certificates.ts';
+import { localUrlHost, withoutBrackets } from '../platform/addresses.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
 import { makePrivate } from './data-folder.ts';
 
@@ -32,7 +32,7 @@ export async function openCertificate(
   now: number,
   listenHost = '127.0.0.1',
 ): Promise<BoxCertificate & { readonly isReplaced: boolean }> {
-  const host = withoutBrackets(hostOnThisMachine(listenHost));
+  const host = withoutBrackets(localUrlHost(listenHost));
   const files = {
     authorityFile: join(folder, 'authority.pem'),
     certificateFile: join(folder, 'certificate.pem'),
@@ -41,12 +41,12 @@ export async function openCertificate(
   await makePrivate(folder);
   const stored = await Promise.all([files.authorityFile, files.certificateFile, files.keyFile].map(readIfPresent));
   if (isUsable(stored, { host, now })) return { ...files, isReplaced: false };
-  const authority = await createAuthority(`picl-idp box of ${new Date(now).toISOString().slice(0, 10)}`, now);
-  const own = await createNodeCertificate(authority, identityOf(host), now);
+  const ca = await createCa(`picl-idp box of ${new Date(now).toISOString().slice(0, 10)}`, now);
+  const leaf = await createNodeCertificate(ca, identityOf(host), now);
   const write = (path: string, text: string) => writeSecretFile(path, text, { replace: true });
-  await write(files.authorityFile, `${authority.certificatePem}\n`);
-  await write(files.keyFile, `${own.privateKeyPem}\n`);
-  await write(files.certificateFile, `${own.certificatePem}\n${authority.certificatePem}\n`);
+  await write(files.authorityFile, `${ca.certificatePem}\n`);
+  await write(files.keyFile, `${leaf.privateKeyPem}\n`);
+  await write(files.certificateFile, `${leaf.certificatePem}\n${ca.certificatePem}\n`);
   return { ...files, isReplaced: stored.some((pem) => pem !== undefined) };
 }
 
@@ -65,7 +65,7 @@ function isUsable(
   try {
     const certificate = new X509Certificate(certificatePem);
     const isSigned = certificate.verify(new X509Certificate(caPem).publicKey);
-    return isSigned && certificate.checkPrivateKey(createPrivateKey(keyPem)) && isGoodFor(certificate, purpose);
+    return isSigned && certificate.checkPrivateKey(createPrivateKey(keyPem)) && isValidFor(certificate, purpose);
   } catch {
     // A file is not valid PEM.
     return false;
@@ -77,7 +77,7 @@ function isUsable(
  * @param extraFile the PEM file in NODE_EXTRA_CA_CERTS. Node itself warns if it is unreadable.
  * @returns the path of the bundle
  */
-export async function trustedAuthorities(
+export async function buildCaBundle(
   { authorityFile }: Pick<BoxCertificate, 'authorityFile'>,
   extraFile: string | undefined,
 ): Promise<string> {
@@ -88,7 +88,7 @@ export async function trustedAuthorities(
   return file;
 }
 
-function isGoodFor(
+function isValidFor(
   certificate: X509Certificate,
   { host, now }: { readonly host: string; readonly now: number },
 ): boolean {
@@ -96,7 +96,7 @@ function isGoodFor(
   return named !== undefined && certificate.validToDate.getTime() - RENEW_BEFORE_MS > now;
 }
 
-function identityOf(host: string): RingNodeIdentity {
+function identityOf(host: string): CertificateIdentity {
   if (isIP(host) !== 0) return { address: host, domainNames: ['localhost'] };
   return { address: '127.0.0.1', domainNames: host === 'localhost' ? [host] : [host, 'localhost'] };
 }

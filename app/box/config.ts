@@ -8,28 +8,28 @@ import { isLoopback } from '../platform/addresses.ts';
 import {
   absolutePath,
   addressRanges,
+  createIssueReporter,
   type Environment,
   flag,
   hostname,
   httpUrl,
   integerFrom,
   mailAddress,
-  type Need,
-  needOf,
   oneOf,
   port,
+  type ReportIssue,
   readConfig,
   regionName,
   sesConfigurationSet,
   text,
   typedJson,
 } from '../platform/config.ts';
-import { readSmtpServer, type SmtpServer } from './smtp-server.ts';
+import { parseSmtpServer, type SmtpServer } from './smtp-server.ts';
 
 const smtpServer = text(
   'a mail server: HOST or HOST:PORT, also as smtp://HOST or smtps://HOST, without a login',
-  (value) => readSmtpServer(value) !== undefined,
-).transform((value) => readSmtpServer(value) as SmtpServer);
+  (value) => parseSmtpServer(value) !== undefined,
+).transform((value) => parseSmtpServer(value) as SmtpServer);
 
 /** A setting and its `npm start` option. */
 export interface BoxOption<Setting extends z.ZodType = z.ZodType> {
@@ -207,82 +207,84 @@ export const BOX_SETTINGS = z
   )
   .check((payload) => {
     const value = withUrls(payload.value);
-    const need = needOfGiven(payload, value);
-    checkMail(value, need);
-    checkStorage(value, need);
-    checkStore(value, need);
-    checkHttps(value, need);
-    if (value.BOX_PRODUCTION) checkProduction(value, need);
+    const report = createUrlAwareReporter(payload, value);
+    checkMail(value, report);
+    checkStorage(value, report);
+    checkStore(value, report);
+    checkHttps(value, report);
+    if (value.BOX_PRODUCTION) checkProduction(value, report);
     else if (value.BOX_LOADTEST === true && !isLoopback(value.BOX_LISTEN_HOST ?? '127.0.0.1'))
-      need('BOX_LOADTEST', 'false unless BOX_LISTEN_HOST is a loopback address');
+      report('BOX_LOADTEST', 'false unless BOX_LISTEN_HOST is a loopback address');
   });
 
-/** Like {@link needOf}, but reports an error in settings that were derived from BOX_URL once, under that name. */
-function needOfGiven(payload: z.core.ParsePayload<BoxConfig>, value: BoxConfig): Need {
-  const need = needOf(payload);
-  const named = new Set<string>();
+/** Like {@link createIssueReporter}, but reports an error in settings that were derived from BOX_URL once, under that name. */
+function createUrlAwareReporter(payload: z.core.ParsePayload<BoxConfig>, value: BoxConfig): ReportIssue {
+  const report = createIssueReporter(payload);
+  const reported = new Set<string>();
   return (name, message) => {
     const key = name as keyof BoxConfig;
     const isImplied = payload.value[key] === undefined && value[key] !== undefined;
-    if (isImplied && named.has(message)) return;
-    named.add(message);
-    need(isImplied ? 'BOX_URL' : name, message);
+    if (isImplied && reported.has(message)) return;
+    reported.add(message);
+    report(isImplied ? 'BOX_URL' : name, message);
   };
 }
 
-function checkMail(value: BoxConfig, need: Need): void {
+function checkMail(value: BoxConfig, report: ReportIssue): void {
   const { BOX_SMTP: smtp, BOX_SES_REGION: ses } = value;
   if (smtp !== undefined && ses !== undefined)
-    need('BOX_SMTP', 'unset when BOX_SES_REGION is set: choose one email transport');
+    report('BOX_SMTP', 'unset when BOX_SES_REGION is set: choose one email transport');
   if (value.BOX_BOUNCE_QUEUE_URL !== undefined && ses === undefined)
-    need('BOX_BOUNCE_QUEUE_URL', 'only with BOX_SES_REGION');
+    report('BOX_BOUNCE_QUEUE_URL', 'only with BOX_SES_REGION');
   if (value.BOX_SES_CONFIGURATION_SET !== undefined && ses === undefined)
-    need('BOX_SES_CONFIGURATION_SET', 'only with BOX_SES_REGION');
-  if (value.BOX_SMTP_LOGIN_FILE !== undefined && smtp === undefined) need('BOX_SMTP_LOGIN_FILE', 'only with BOX_SMTP');
+    report('BOX_SES_CONFIGURATION_SET', 'only with BOX_SES_REGION');
+  if (value.BOX_SMTP_LOGIN_FILE !== undefined && smtp === undefined)
+    report('BOX_SMTP_LOGIN_FILE', 'only with BOX_SMTP');
 }
 
-function checkStorage(value: BoxConfig, need: Need): void {
+function checkStorage(value: BoxConfig, report: ReportIssue): void {
   for (const name of ['BOX_STORAGE_PORT', 'BOX_STORAGE_URL', 'BOX_STORAGE_QUOTA_MIB'] as const)
     if (value.BOX_STORAGE_NODE !== undefined && value[name] !== undefined)
-      need(name, 'unset when BOX_STORAGE_NODE is set');
+      report(name, 'unset when BOX_STORAGE_NODE is set');
   for (const name of ['BOX_URL', 'BOX_STORAGE_NODE', 'BOX_STORAGE_URL'] as const)
-    if (value[name] !== undefined && !isNodeAddress(value[name])) need(name, 'a URL of 64 characters at most');
+    if (value[name] !== undefined && !isNodeAddress(value[name])) report(name, 'a URL of 64 characters at most');
 }
 
-function checkProduction(value: BoxConfig, need: Need): void {
+function checkProduction(value: BoxConfig, report: ReportIssue): void {
   const { BOX_PUBLIC_URL: url, BOX_SMTP: smtp, BOX_SES_REGION: ses } = value;
-  if (value.BOX_LOADTEST === true) need('BOX_LOADTEST', 'false in production');
-  if (url === undefined) need('BOX_PUBLIC_URL', 'is missing; production needs an https URL');
-  else if (!url.startsWith('https:')) need('BOX_PUBLIC_URL', 'an https URL in production');
+  if (value.BOX_LOADTEST === true) report('BOX_LOADTEST', 'false in production');
+  if (url === undefined) report('BOX_PUBLIC_URL', 'is missing; production needs an https URL');
+  else if (!url.startsWith('https:')) report('BOX_PUBLIC_URL', 'an https URL in production');
   for (const name of ['BOX_TOKEN_URL', 'BOX_STORAGE_URL'] as const)
-    if (value[name]?.startsWith('http:') === true) need(name, 'an https URL in production');
+    if (value[name]?.startsWith('http:') === true) report(name, 'an https URL in production');
   if (smtp === undefined && ses === undefined)
-    need('BOX_SMTP', 'is missing, and so is BOX_SES_REGION; production needs one of them to send email');
+    report('BOX_SMTP', 'is missing, and so is BOX_SES_REGION; production needs one of them to send email');
   if (value.BOX_MAIL_SENDER.endsWith('.localdomain'))
-    need('BOX_MAIL_SENDER', 'an address in your own domain in production');
+    report('BOX_MAIL_SENDER', 'an address in your own domain in production');
 }
 
 /** A custom public URL implies a reverse proxy that terminates TLS, so it conflicts with BOX_HTTPS. */
-function checkHttps(value: BoxConfig, need: Need): void {
+function checkHttps(value: BoxConfig, report: ReportIssue): void {
   if (value.BOX_HTTPS !== true) return;
   for (const name of ['BOX_PUBLIC_URL', 'BOX_TOKEN_URL'] as const)
-    if (value[name] !== undefined) need(name, 'unset when BOX_HTTPS is set');
+    if (value[name] !== undefined) report(name, 'unset when BOX_HTTPS is set');
 }
 
 /** Characters that Java treats as list separators or as file URL syntax. */
-const UNFIT_FOR_JAVA = /[:*?#%]/;
+const JAVA_UNSAFE_CHARACTERS = /[:*?#%]/;
 
-function checkStore(value: BoxConfig, need: Need): void {
+function checkStore(value: BoxConfig, report: ReportIssue): void {
   const { BOX_STORE: store, BOX_CASSANDRA_JARS: jars } = value;
   if (store !== 'cassandra') {
-    if (jars !== undefined) need('BOX_CASSANDRA_JARS', 'only with the cassandra store');
+    if (jars !== undefined) report('BOX_CASSANDRA_JARS', 'only with the cassandra store');
     return;
   }
-  if (value.BOX_PRODUCTION) need('BOX_STORE', 'sqlite in production: single-node Cassandra is for evaluation only');
-  if (jars === undefined) need('BOX_CASSANDRA_JARS', 'is missing; the cassandra store needs it, and npm start sets it');
+  if (value.BOX_PRODUCTION) report('BOX_STORE', 'sqlite in production: single-node Cassandra is for evaluation only');
+  if (jars === undefined)
+    report('BOX_CASSANDRA_JARS', 'is missing; the cassandra store needs it, and npm start sets it');
   for (const name of ['BOX_DATA_FOLDER', 'BOX_CASSANDRA_JARS'] as const) {
-    if (UNFIT_FOR_JAVA.test(value[name] ?? ''))
-      need(name, 'a path without : * ? # and % with the cassandra store, because Java cannot open such paths');
+    if (JAVA_UNSAFE_CHARACTERS.test(value[name] ?? ''))
+      report(name, 'a path without : * ? # and % with the cassandra store, because Java cannot open such paths');
   }
 }
 

@@ -10,7 +10,7 @@ import { openSecrets } from '../dbwriter/commands/account-secrets.ts';
 import { RING_ROLES } from '../operator/cluster/logins.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
 import type { SealedAccountRecord } from '../storage/records.ts';
-import { isDamageError } from '../storage/sql/dialect/sqlite.ts';
+import { isCorruptionError } from '../storage/sql/dialect/sqlite.ts';
 import { type DataFolder, DataFolderInvalid, DataFolderRefused } from './data-folder.ts';
 import { RESTORE_FIX } from './folder-secrets.ts';
 
@@ -160,7 +160,8 @@ function query<Value>(file: string, read: (database: DatabaseSync) => Value, tab
     return hasTable ? read(database) : undefined;
   } catch (cause) {
     const { message } = cause as Error;
-    if (isDamageError(cause)) throw new DataFolderInvalid(`${file} is damaged (${message}). ${RESTORE_FIX}`, { cause });
+    if (isCorruptionError(cause))
+      throw new DataFolderInvalid(`${file} is damaged (${message}). ${RESTORE_FIX}`, { cause });
     throw new DataFolderRefused(
       `${file} cannot be read (${message}); check that the disk of ${dirname(file)} works and is not full`,
       { cause },

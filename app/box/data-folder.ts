@@ -150,7 +150,7 @@ export async function writeOperatorsFile(
  * @param isOwn whether the node is the built-in storage service. After a restore, that service gets a new secret for
  * each of its past addresses, because the restored secrets may have been revoked.
  */
-export async function secureStorageNode(
+export async function ensureStorageNodeSecret(
   { secrets, secretsFolder }: DataFolder,
   node: string | undefined,
   { isOwn = false, addresses = [] }: { readonly isOwn?: boolean; readonly addresses?: readonly string[] } = {},

@@ -3,7 +3,7 @@
 import { once as nextEvent } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { once, oneAtATime } from '../platform/bounded-calls.ts';
+import { cachedCall, singleFlight } from '../platform/bounded-calls.ts';
 import type { Log } from '../platform/log.ts';
 import { LOOPBACK } from './listening.ts';
 
@@ -25,7 +25,7 @@ export function createHealth(
   const logged = new Map<string, { readonly reason: string; readonly at: number }>();
   const runs = [...checks].map(([name, check]) => {
     // A check that hangs, for example on a dead disk, is not started a second time.
-    const run = oneAtATime(CHECK_MS_MAX, check);
+    const run = singleFlight(CHECK_MS_MAX, check);
     return async (): Promise<readonly string[]> => {
       try {
         await run();
@@ -43,7 +43,7 @@ export function createHealth(
     };
   });
   const runAll = async () => (await Promise.all(runs.map((run) => run()))).flat();
-  return once({ everyMs: CACHE_MS, timeoutMs: 2 * CHECK_MS_MAX, now }, runAll);
+  return cachedCall({ everyMs: CACHE_MS, timeoutMs: 2 * CHECK_MS_MAX, now }, runAll);
 }
 
 /** Serves the names of the failing checks as a JSON array, on loopback. @returns the URL */

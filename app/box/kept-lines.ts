@@ -7,13 +7,13 @@ import { createSegmentWriter } from '../platform/log-segments.ts';
 const BYTES_MAX = 256 * 2 ** 20;
 /** The log is split into this many files, so that old lines can be deleted one file at a time. */
 const FILES = 16;
-const AGE_MS_MAX = 14 * 86_400_000;
-const CLEAN_EVERY_MS = 3_600_000;
+const MAX_AGE_MS = 14 * 86_400_000;
+const CLEANUP_INTERVAL_MS = 3_600_000;
 
-interface KeepOptions {
+interface RotatingLogOptions {
   readonly folder: string;
   /** Called with the number of dropped lines once writing succeeds again. */
-  readonly tellLost: (lines: number) => void;
+  readonly onDropped: (lines: number) => void;
   /** Maximum total size of the files. @default 256 MiB */
   readonly bytesMax?: number;
   readonly now?: () => number;
@@ -22,20 +22,20 @@ interface KeepOptions {
 /**
  * @returns a function that appends a newline-terminated line. It never throws, so a log failure cannot stop the box.
  */
-export function keepLines({
+export function createRotatingLog({
   folder,
-  tellLost,
+  onDropped,
   bytesMax = BYTES_MAX,
   now = Date.now,
-}: KeepOptions): (line: string) => void {
+}: RotatingLogOptions): (line: string) => void {
   const fileBytesMax = bytesMax / FILES;
-  const write = createSegmentWriter({ folder, tellLost, bytesMax: fileBytesMax, now });
+  const write = createSegmentWriter({ folder, onDropped, bytesMax: fileBytesMax, now });
   let bytes = 0;
   let cleanedAt = Number.NEGATIVE_INFINITY;
   return (line) => {
     bytes += Buffer.byteLength(line);
-    if (bytes > fileBytesMax || now() - cleanedAt >= CLEAN_EVERY_MS) {
-      makeRoom(folder, { bytesMax: bytesMax - fileBytesMax, oldest: now() - AGE_MS_MAX });
+    if (bytes > fileBytesMax || now() - cleanedAt >= CLEANUP_INTERVAL_MS) {
+      deleteOldFiles(folder, { bytesMax: bytesMax - fileBytesMax, oldest: now() - MAX_AGE_MS });
       bytes = Buffer.byteLength(line);
       cleanedAt = now();
     }
@@ -43,7 +43,10 @@ export function keepLines({
   };
 }
 
-function makeRoom(folder: string, { bytesMax, oldest }: { readonly bytesMax: number; readonly oldest: number }): void {
+function deleteOldFiles(
+  folder: string,
+  { bytesMax, oldest }: { readonly bytesMax: number; readonly oldest: number },
+): void {
   try {
     mkdirSync(folder, { recursive: true, mode: 0o700 });
     let bytes = 0;

@@ -10,6 +10,6 @@ export function listenHostOf({ BOX_LISTEN_HOST: host = LOOPBACK }: BoxConfig): s
 }
 
 /** Defaults to one TLS-terminating proxy in production and none in development. */
-export function proxiesInFront({ BOX_PROXIES: proxies, BOX_PRODUCTION: production }: BoxConfig): number {
+export function trustedProxyCount({ BOX_PROXIES: proxies, BOX_PRODUCTION: production }: BoxConfig): number {
   return proxies ?? (production ? 1 : 0);
 }

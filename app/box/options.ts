@@ -38,7 +38,7 @@ export function readBox({ parameters, environment }: StartRequest, command = 'np
     return readBoxConfig(readOptions(parameters, command));
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
-    throw new OptionsRefused(error.faults.map(withOptions).join('\n'), { cause: error });
+    throw new OptionsRefused(error.faults.map(withOptionNames).join('\n'), { cause: error });
   }
 }
 
@@ -48,8 +48,8 @@ export function usesVariables({ parameters, environment }: StartRequest): boolea
 }
 
 /** Replaces each BOX_* variable name in a message with the corresponding option. */
-export function withOptions(sentence: string): string {
-  return sentence.replace(
+export function withOptionNames(message: string): string {
+  return message.replace(
     /\bBOX_[A-Z_]+/g,
     (name) => OPTIONS.find(({ setting }) => setting === name)?.option.long ?? name,
   );

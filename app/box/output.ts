@@ -9,12 +9,12 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { accountPreferences } from '../operator/firefox/preferences.ts';
 import { createLineSplitter } from '../platform/line-splitter.ts';
 import { createLogger, type Log, logsFolder } from '../platform/log.ts';
-import { KEPT_LINES_FOLDER } from '../platform/log-segments.ts';
-import { keepLines } from './kept-lines.ts';
+import { BOX_LOGS_FOLDER } from '../platform/log-segments.ts';
+import { createRotatingLog } from './kept-lines.ts';
 import type { BoxPlan } from './roles.ts';
 
 /** Limits the wait for final output, because a grandchild process may keep a pipe open. */
-const LAST_WORDS_MS_MAX = 1000;
+const FLUSH_TIMEOUT_MS = 1000;
 
 export interface Output {
   readonly log: Log;
@@ -27,23 +27,23 @@ export interface Output {
 export async function openOutput(dataFolder: string): Promise<Output> {
   const givenFolder = logsFolder();
   const print = givenFolder === undefined ? await openPrinter() : undefined;
-  const keep = keepLines({
-    folder: givenFolder ?? join(dataFolder, KEPT_LINES_FOLDER),
-    tellLost: (lostLines) => log.error({ lostLines }, 'log lines were dropped because they could not be written'),
+  const append = createRotatingLog({
+    folder: givenFolder ?? join(dataFolder, BOX_LOGS_FOLDER),
+    onDropped: (lostLines) => log.error({ lostLines }, 'log lines were dropped because they could not be written'),
   });
   const write = (line: string) => {
     print?.(line);
-    keep(`${line}\n`);
+    append(`${line}\n`);
   };
   const log = createLogger({ service: 'box', write: (line) => write(line.trimEnd()) });
   return { log, ...eachLine(write) };
 }
 
-function eachLine(take: (line: string) => void): Pick<Output, 'follow' | 'ended'> {
+function eachLine(onLine: (line: string) => void): Pick<Output, 'follow' | 'ended'> {
   const open = new Set<Readable>();
   return {
     follow: (stream) => {
-      const { write, end } = createLineSplitter(take);
+      const { write, end } = createLineSplitter(onLine);
       open.add(stream);
       stream.on('data', write).once('end', end);
       stream.once('close', () => open.delete(stream));
@@ -52,7 +52,7 @@ function eachLine(take: (line: string) => void): Pick<Output, 'follow' | 'ended'
       const closed = [...open].map((stream) => new Promise((resolve) => stream.once('close', resolve)));
       // The timer is cancelled, or it would keep the process alive after the last stream has closed.
       const done = new AbortController();
-      const timeout = wait(LAST_WORDS_MS_MAX, undefined, { signal: done.signal });
+      const timeout = wait(FLUSH_TIMEOUT_MS, undefined, { signal: done.signal });
       await Promise.race([Promise.all(closed), timeout]).finally(() => done.abort());
     },
   };

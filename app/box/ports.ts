@@ -6,8 +6,8 @@ import { setTimeout as wait } from 'node:timers/promises';
 import { LOOPBACK } from './listening.ts';
 
 /** How long to wait for a busy port. The child processes of a killed box take a moment to exit. */
-const TAKEN_MS_MAX = 2000;
-const TRY_EVERY_MS = 50;
+const BUSY_PORT_TIMEOUT_MS = 2000;
+const RETRY_INTERVAL_MS = 50;
 const PORTS_END = 65_536;
 
 /** A requested port is not free. */
@@ -32,48 +32,50 @@ const RESERVED_MS = 120_000;
  * @throws PortTaken
  */
 export async function findPorts<Name extends string>(
-  wishes: Readonly<Record<Name, RequestedPort | undefined>>,
+  requests: Readonly<Record<Name, RequestedPort | undefined>>,
   hosts?: Readonly<Partial<Record<Name, string>>>,
 ): Promise<Record<Name, number>> {
-  const held: Server[] = [];
+  const bound: Server[] = [];
   try {
     const found: [string, number][] = [];
-    for (const [name, wish] of Object.entries<RequestedPort | undefined>(wishes)) {
+    for (const [name, request] of Object.entries<RequestedPort | undefined>(requests)) {
       const host = hosts?.[name as Name] ?? LOOPBACK;
-      const server = await holdWish(wish, host);
-      if (server !== undefined) held.push(server);
+      const server = await bindRequested(request, host);
+      if (server !== undefined) bound.push(server);
       const address = server?.address();
       found.push([name, typeof address === 'object' ? (address?.port ?? 0) : 0]);
     }
     return Object.fromEntries(found) as Record<Name, number>;
   } finally {
-    await Promise.all(held.map((server) => new Promise((resolve) => server.close(resolve))));
+    await Promise.all(bound.map((server) => new Promise((resolve) => server.close(resolve))));
   }
 }
 
-async function holdWish(wish: RequestedPort | undefined, host: string): Promise<Server | undefined> {
-  if (wish === undefined) return undefined;
-  if (wish === 0) return holdAny(host);
-  if (typeof wish === 'number') return holdInTime(wish, host);
-  return 'from' in wish ? holdNext(wish.from, host) : holdInTime(wish.ifFree, host).catch(() => undefined);
+async function bindRequested(request: RequestedPort | undefined, host: string): Promise<Server | undefined> {
+  if (request === undefined) return undefined;
+  if (request === 0) return bindRandom(host);
+  if (typeof request === 'number') return bindWithRetry(request, host);
+  return 'from' in request
+    ? bindNextFree(request.from, host)
+    : bindWithRetry(request.ifFree, host).catch(() => undefined);
 }
 
-async function holdNext(from: number, host: string): Promise<Server> {
+async function bindNextFree(from: number, host: string): Promise<Server> {
   for (let port = from; port < from + NEXT_PORTS_MAX && port < PORTS_END; port += 1) {
-    const held = await hold(port, host).catch(() => undefined);
-    if (held !== undefined) return held;
+    const bound = await bind(port, host).catch(() => undefined);
+    if (bound !== undefined) return bound;
   }
-  return holdAny(host);
+  return bindRandom(host);
 }
 
-async function holdAny(host: string): Promise<Server> {
+async function bindRandom(host: string): Promise<Server> {
   for (let tries = 0; tries < NEXT_PORTS_MAX; tries += 1) {
     const port = randomInt(FREE_PORTS_START, FREE_PORTS_END);
-    const held = (await reserve(port)) ? await hold(port, host).catch(() => undefined) : undefined;
-    if (held !== undefined) return held;
+    const bound = (await reserve(port)) ? await bind(port, host).catch(() => undefined) : undefined;
+    if (bound !== undefined) return bound;
   }
   // Let the kernel choose. This also surfaces the error if the address cannot be bound at all.
-  return hold(0, host);
+  return bind(0, host);
 }
 
 /**
@@ -92,28 +94,31 @@ function reserve(port: number): Promise<boolean> {
   });
 }
 
-async function holdInTime(port: number, host: string): Promise<Server> {
-  const deadline = Date.now() + TAKEN_MS_MAX;
+async function bindWithRetry(port: number, host: string): Promise<Server> {
+  const deadline = Date.now() + BUSY_PORT_TIMEOUT_MS;
   for (;;) {
     try {
-      return await hold(port, host);
+      return await bind(port, host);
     } catch (error) {
       const { code } = (error as PortTaken).cause as NodeJS.ErrnoException;
       if (code !== 'EADDRINUSE' || Date.now() > deadline) throw error;
-      await wait(TRY_EVERY_MS);
+      await wait(RETRY_INTERVAL_MS);
     }
   }
 }
 
-function hold(port: number, host: string): Promise<Server> {
+function bind(port: number, host: string): Promise<Server> {
   return new Promise((resolve, reject) => {
     const server = createServer();
-    server.once('error', (cause) => reject(new PortTaken(whyNot(cause, { port, host }), { cause })));
+    server.once('error', (cause) => reject(new PortTaken(describeListenError(cause, { port, host }), { cause })));
     server.listen({ port, host, exclusive: true }, () => resolve(server));
   });
 }
 
-function whyNot({ code, message }: NodeJS.ErrnoException, { port, host }: { port: number; host: string }): string {
+function describeListenError(
+  { code, message }: NodeJS.ErrnoException,
+  { port, host }: { port: number; host: string },
+): string {
   switch (code) {
     case 'EADDRINUSE':
       return `port ${port} cannot be used: it is already in use`;

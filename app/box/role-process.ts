@@ -32,11 +32,11 @@ export function forkRole(options: RoleProcessOptions): ChildProcess {
     MALLOC_ARENA_MAX: '2',
     ...settings,
   };
-  const taker = typeof output === 'function' ? 'pipe' : (output ?? STANDARD_ERROR);
+  const destination = typeof output === 'function' ? 'pipe' : (output ?? STANDARD_ERROR);
   const child = fork(program, parameters, {
     execPath: nodeProgram(),
     env: environment,
-    stdio: ['ignore', taker, taker, 'ipc'],
+    stdio: ['ignore', destination, destination, 'ipc'],
     execArgv: [...nodeFlags, '--disable-warning=ExperimentalWarning'],
   });
   if (typeof output === 'function') {
@@ -46,6 +46,6 @@ export function forkRole(options: RoleProcessOptions): ChildProcess {
 }
 
 /** Whether a role exited with `EX_CONFIG`, after logging its configuration errors. */
-export function isRefusedConfig(exitCode: number | null): boolean {
+export function isConfigExitCode(exitCode: number | null): boolean {
   return exitCode === EXIT_CONFIG;
 }

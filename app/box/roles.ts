@@ -2,23 +2,23 @@
 
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import { hostOnThisMachine } from '../platform/addresses.ts';
+import { localUrlHost } from '../platform/addresses.ts';
 import type { BoxCertificate } from './certificate.ts';
 import type { BoxConfig } from './config.ts';
 import type { DataFolder } from './data-folder.ts';
-import { LOOPBACK, listenHostOf, proxiesInFront } from './listening.ts';
+import { LOOPBACK, listenHostOf, trustedProxyCount } from './listening.ts';
 import { hasMailSink, mailSinkSettings, mailTransportSettings } from './mail-settings.ts';
 import { optional } from './optional.ts';
-import { type OwnStorage, storageHostOf, storageNodeOf, storageQuotaOf } from './own-storage.ts';
-import type { RingAccess } from './ring/ring.ts';
+import { type BuiltInStorage, storageHostOf, storageNodeOf, storageQuotaOf } from './own-storage.ts';
+import type { CassandraConnection } from './ring/ring.ts';
 
 const DAY_MS = 86_400_000;
 /** Initial user capacity of the storage service in production. Change it with `picl-idp nodes update`. */
 const STORAGE_USERS_MAX = 100;
 /** Ensures that clients get an error within two seconds if a downstream service hangs. */
-const CALL_MS_MAX = 1700;
+const CALL_TIMEOUT_MS = 1700;
 /** The first LWTs after Cassandra starts take several seconds. */
-const CALL_MS_MAX_ON_RING = 10_000;
+const CASSANDRA_CALL_TIMEOUT_MS = 10_000;
 
 export interface BoxPorts {
   readonly webhead: number;
@@ -65,13 +65,13 @@ export interface BoxPlan {
   readonly roles: readonly Role[];
 }
 
-interface BoxParts {
+interface PlanOptions {
   readonly ports: BoxPorts;
   readonly data: DataFolder;
   /** The directory of the running release. */
   readonly release: string;
   /** Cassandra connection settings, or undefined with SQLite. */
-  readonly ring: RingAccess | undefined;
+  readonly ring: CassandraConnection | undefined;
   /** The HTTPS certificate, or undefined for plain HTTP. */
   readonly certificate?: BoxCertificate | undefined;
   /** Path of the CA bundle, which includes the CA of `certificate`. */
@@ -80,7 +80,7 @@ interface BoxParts {
 
 export function planBox(
   config: BoxConfig,
-  { ports, data, release, ring, certificate, trustedFile }: BoxParts,
+  { ports, data, release, ring, certificate, trustedFile }: PlanOptions,
 ): BoxPlan {
   const scheme = certificate === undefined ? 'http' : 'https';
   const listenHost = listenHostOf(config);
@@ -92,9 +92,9 @@ export function planBox(
     syncstorage: storageHostOf(config),
   };
   const hasTls = (name: Role['name']) =>
-    FOR_CLIENTS.includes(name) || (name === 'syncstorage' && node?.startsWith('https:') === true);
+    PUBLIC_ROLES.includes(name) || (name === 'syncstorage' && node?.startsWith('https:') === true);
   const urlOf = (name: Role['name'], port: number) =>
-    `${hasTls(name) ? scheme : 'http'}://${hostOnThisMachine(hosts[name] ?? LOOPBACK)}:${port}`;
+    `${hasTls(name) ? scheme : 'http'}://${localUrlHost(hosts[name] ?? LOOPBACK)}:${port}`;
   const publicUrl = config.BOX_PUBLIC_URL ?? urlOf('webhead', ports.webhead);
   const mailUrl = hasMailSink(config) ? urlOf('mail-sink', ports.mailHttp) : undefined;
   const role = (
@@ -136,16 +136,16 @@ export function planBox(
   };
 }
 
-const FOR_CLIENTS: readonly Role['name'][] = ['webhead', 'tokenserver'];
+const PUBLIC_ROLES: readonly Role['name'][] = ['webhead', 'tokenserver'];
 
-interface Shared {
+interface RoleContext {
   readonly config: BoxConfig;
   readonly ports: BoxPorts;
   readonly data: DataFolder;
   readonly publicUrl: string;
   /** The built-in storage service, or undefined if it is disabled. */
-  readonly storage: OwnStorage | undefined;
-  readonly ring: RingAccess | undefined;
+  readonly storage: BuiltInStorage | undefined;
+  readonly ring: CassandraConnection | undefined;
   readonly certificate: BoxCertificate | undefined;
   readonly trustedFile: string | undefined;
 }
@@ -157,7 +157,7 @@ function tlsSettings(role: 'WEBHEAD' | 'TOKENSERVER' | 'SYNCSTORAGE', certificat
   };
 }
 
-function keysignerSettings({ config, ports, data, publicUrl }: Shared) {
+function keysignerSettings({ config, ports, data, publicUrl }: RoleContext) {
   return {
     KEYSIGNER_PORT: ports.keysigner,
     KEYSIGNER_URL: `http://${LOOPBACK}:${ports.keysigner}`,
@@ -174,7 +174,7 @@ function keysignerSettings({ config, ports, data, publicUrl }: Shared) {
   };
 }
 
-function dbwriterSettings(shared: Shared) {
+function dbwriterSettings(shared: RoleContext) {
   const { config, ports, data, publicUrl, storage, ring, trustedFile } = shared;
   return {
     DBWRITER_PORT: ports.dbwriter,
@@ -213,7 +213,7 @@ function dbwriterSettings(shared: Shared) {
 
 function storeSettings(
   role: 'DBWRITER' | 'WEBHEAD' | 'TOKENSERVER',
-  { data, ring }: Pick<Shared, 'data' | 'ring'>,
+  { data, ring }: Pick<RoleContext, 'data' | 'ring'>,
 ): Readonly<Record<string, string | number>> {
   if (ring === undefined) return { [`${role}_STORE`]: 'sqlite', [`${role}_SQLITE_FILE`]: data.sqliteFile };
   return {
@@ -228,7 +228,7 @@ function storeSettings(
 }
 
 function webheadSettings(
-  shared: Shared,
+  shared: RoleContext,
   { release, tokenUrl }: { readonly release: string; readonly tokenUrl: string | undefined },
 ) {
   const { config, ports, data, publicUrl, ring, certificate } = shared;
@@ -250,16 +250,16 @@ function webheadSettings(
     WEBHEAD_DBWRITER_SECRET: data.secrets.webheadToDbwriter,
     WEBHEAD_KEYSIGNER_URL: `http://${LOOPBACK}:${ports.keysigner}`,
     WEBHEAD_KEYSIGNER_SECRET: data.secrets.webheadToKeysigner,
-    WEBHEAD_CALL_MS_MAX: ring === undefined ? CALL_MS_MAX : CALL_MS_MAX_ON_RING,
+    WEBHEAD_CALL_MS_MAX: ring === undefined ? CALL_TIMEOUT_MS : CASSANDRA_CALL_TIMEOUT_MS,
     WEBHEAD_STRETCHER_THREADS: availableParallelism(),
     ...optional('WEBHEAD_RATE_LIMIT_EXEMPT', config.BOX_RATE_LIMIT_EXEMPT?.join(',')),
-    WEBHEAD_CLIENT_ADDRESS_DEPTH: proxiesInFront(config),
+    WEBHEAD_CLIENT_ADDRESS_DEPTH: trustedProxyCount(config),
     WEBHEAD_REDIRECT_DOMAIN: production ? new URL(publicUrl).hostname : 'firefox.com',
     ...inDevelopment(config, { WEBHEAD_ENVIRONMENT: 'development', WEBHEAD_LIMITS: false }),
   };
 }
 
-function tokenserverSettings(shared: Shared, tokenUrl: string) {
+function tokenserverSettings(shared: RoleContext, tokenUrl: string) {
   const { config, ports, data, publicUrl, ring, certificate, trustedFile } = shared;
   return {
     TOKENSERVER_LISTEN_HOST: listenHostOf(config),
@@ -271,7 +271,7 @@ function tokenserverSettings(shared: Shared, tokenUrl: string) {
     ...storeSettings('TOKENSERVER', { data, ring }),
     TOKENSERVER_DBWRITER_URL: `http://${LOOPBACK}:${ports.dbwriter}`,
     TOKENSERVER_DBWRITER_SECRET: data.secrets.tokenserverToDbwriter,
-    TOKENSERVER_CALL_MS_MAX: ring === undefined ? CALL_MS_MAX : CALL_MS_MAX_ON_RING,
+    TOKENSERVER_CALL_MS_MAX: ring === undefined ? CALL_TIMEOUT_MS : CASSANDRA_CALL_TIMEOUT_MS,
     TOKENSERVER_SIGNING_SECRET: data.secrets.tokenSigning,
     TOKENSERVER_ACCOUNTS_URL: publicUrl,
     TOKENSERVER_OAUTH_URL: publicUrl,
@@ -281,7 +281,7 @@ function tokenserverSettings(shared: Shared, tokenUrl: string) {
   };
 }
 
-function syncstorageSettings({ config, ports, data, certificate }: Shared, { node, url }: OwnStorage) {
+function syncstorageSettings({ config, ports, data, certificate }: RoleContext, { node, url }: BuiltInStorage) {
   return {
     SYNCSTORAGE_LISTEN_HOST: storageHostOf(config),
     SYNCSTORAGE_PORT: ports.syncstorage,

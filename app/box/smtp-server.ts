@@ -16,15 +16,16 @@ const PORTS = { submission: 587, submissions: 465, local: 25 } as const;
 const PORT_MAX = 65_535;
 
 /** @returns undefined if the text is not a valid server */
-export function readSmtpServer(text: string): SmtpServer | undefined {
-  const [, scheme = 'smtp', place = ''] = /^(?:(smtps?):\/\/)?(.*?)\/?$/i.exec(text.trim()) ?? [];
-  const [, name = '', port] = /^(\[.*\]|[^:]*)(?::(\d{1,5}))?$/.exec(isIPv6(place) ? `[${place}]` : place) ?? [];
+export function parseSmtpServer(text: string): SmtpServer | undefined {
+  const [, scheme = 'smtp', hostAndPort = ''] = /^(?:(smtps?):\/\/)?(.*?)\/?$/i.exec(text.trim()) ?? [];
+  const [, name = '', port] =
+    /^(\[.*\]|[^:]*)(?::(\d{1,5}))?$/.exec(isIPv6(hostAndPort) ? `[${hostAndPort}]` : hostAndPort) ?? [];
   if (/[/?#@\\\s]/.test(name)) return undefined;
   // Fall back to the raw name, because URL parsing rejects DNS names whose last label is numeric.
   const host = withoutBrackets(URL.parse(`http://${name}`)?.hostname ?? name).replace(/\.$/, '');
   if (!isHostName(host)) return undefined;
   const tlsFirst = scheme.toLowerCase() === 'smtps' || port === String(PORTS.submissions);
-  const usual = tlsFirst ? PORTS.submissions : isLoopback(host) ? PORTS.local : PORTS.submission;
-  const chosen = port === undefined ? usual : Number(port);
+  const defaultPort = tlsFirst ? PORTS.submissions : isLoopback(host) ? PORTS.local : PORTS.submission;
+  const chosen = port === undefined ? defaultPort : Number(port);
   return chosen >= 1 && chosen <= PORT_MAX ? { host, port: chosen, tlsFirst } : undefined;
 }

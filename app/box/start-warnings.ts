@@ -1,64 +1,68 @@
 /** Startup warnings about settings that are insecure or will not work for some clients. */
 
-import { hostOnThisMachine, isLoopback, withoutBrackets } from '../platform/addresses.ts';
+import { isLoopback, localUrlHost, withoutBrackets } from '../platform/addresses.ts';
 import type { Environment } from '../platform/config.ts';
 import type { BoxConfig } from './config.ts';
 import { LOOPBACK, listenHostOf } from './listening.ts';
 import { hasMailSink } from './mail-settings.ts';
-import { type StartRequest, usesVariables, withOptions } from './options.ts';
-import { USUAL_STORAGE_NODE } from './own-storage.ts';
+import { type StartRequest, usesVariables, withOptionNames } from './options.ts';
+import { DEFAULT_STORAGE_NODE } from './own-storage.ts';
 import type { BoxPlan } from './roles.ts';
-import type { StorageBefore } from './storage-before.ts';
+import type { StorageHistory } from './storage-before.ts';
 
-interface Places extends Pick<BoxPlan, 'publicUrl' | 'tokensUrl' | 'storageNode'> {
+interface Endpoints extends Pick<BoxPlan, 'publicUrl' | 'tokensUrl' | 'storageNode'> {
   /** Whether the storage service could not start because its port is in use. */
   readonly isStoragePortTaken: boolean;
   /** The port of the storage service, or 0 if it is disabled. */
   readonly storagePort: number;
-  readonly storageBefore: Pick<StorageBefore, 'hasRecords' | 'addresses' | 'people'>;
+  readonly storageBefore: Pick<StorageHistory, 'hasRecords' | 'addresses' | 'people'>;
 }
 
 /** @returns one message per problem. Messages name options or variables, depending on which the operator used. */
-export function startWarnings(asked: StartRequest, config: BoxConfig, plan: Places): readonly string[] {
+export function startWarnings(request: StartRequest, config: BoxConfig, plan: Endpoints): readonly string[] {
   const warnings = warningsOf(config, plan);
-  return usesVariables(asked) ? warnings : [...warnings.map(withOptions), ...unreadVariables(asked.environment)];
+  return usesVariables(request)
+    ? warnings
+    : [...warnings.map(withOptionNames), ...ignoredVariableWarnings(request.environment)];
 }
 
-function warningsOf(config: BoxConfig, plan: Places): readonly string[] {
+function warningsOf(config: BoxConfig, plan: Endpoints): readonly string[] {
   const { publicUrl, tokensUrl } = plan;
   return [
-    ...(isPlainElsewhere(publicUrl)
+    ...(isInsecureUrl(publicUrl)
       ? [
           `BOX_PUBLIC_URL: users cannot sign in to Sync at ${publicUrl}, because browsers derive keys only on https or localhost pages; use an https URL`,
         ]
       : []),
-    ...(tokensUrl !== undefined && isPlainElsewhere(tokensUrl)
+    ...(tokensUrl !== undefined && isInsecureUrl(tokensUrl)
       ? [`BOX_TOKEN_URL: an eavesdropper can steal users' storage tokens from ${tokensUrl}; use an https URL`]
       : []),
-    ...(leadsAstray(config)
+    ...(advertisesLoopback(config)
       ? [`BOX_PUBLIC_URL: is missing, so remote browsers are sent to the loopback URL ${publicUrl}`]
       : []),
-    ...openInbox(config),
-    ...(tokensUrl === undefined ? withoutTokens(config) : [...storageWarnings(config, plan), ...lostData(plan)]),
+    ...openInboxWarnings(config),
+    ...(tokensUrl === undefined
+      ? noTokenServerWarnings(config)
+      : [...storageWarnings(config, plan), ...lostDataWarnings(plan)]),
   ];
 }
 
 /** Browsers treat loopback pages as secure contexts, even over plain HTTP. */
-function isPlainElsewhere(url: string): boolean {
-  return url.startsWith('http:') && !leadsToOwnMachine(url);
+function isInsecureUrl(url: string): boolean {
+  return url.startsWith('http:') && !isLoopbackUrl(url);
 }
 
-function leadsToOwnMachine(url: string): boolean {
+function isLoopbackUrl(url: string): boolean {
   const { hostname } = new URL(url);
   return isLoopback(withoutBrackets(hostname)) || hostname.endsWith('.localhost');
 }
 
 /** Whether the box accepts remote connections but advertises a loopback URL. */
-function leadsAstray({ BOX_LISTEN_HOST: host, BOX_PUBLIC_URL: url }: BoxConfig): boolean {
-  return url === undefined && host !== undefined && !isLoopback(host) && hostOnThisMachine(host) === LOOPBACK;
+function advertisesLoopback({ BOX_LISTEN_HOST: host, BOX_PUBLIC_URL: url }: BoxConfig): boolean {
+  return url === undefined && host !== undefined && !isLoopback(host) && localUrlHost(host) === LOOPBACK;
 }
 
-function openInbox(config: BoxConfig): readonly string[] {
+function openInboxWarnings(config: BoxConfig): readonly string[] {
   return isLoopback(listenHostOf(config)) || !hasMailSink(config)
     ? []
     : [
@@ -66,7 +70,7 @@ function openInbox(config: BoxConfig): readonly string[] {
       ];
 }
 
-function withoutTokens(config: BoxConfig): readonly string[] {
+function noTokenServerWarnings(config: BoxConfig): readonly string[] {
   const without = [
     'BOX_TOKEN_PORT',
     'BOX_STORAGE_NODE',
@@ -83,39 +87,39 @@ function withoutTokens(config: BoxConfig): readonly string[] {
 }
 
 /** Warns if users cannot reach the storage service. */
-function storageWarnings(config: BoxConfig, plan: Places): readonly string[] {
+function storageWarnings(config: BoxConfig, plan: Endpoints): readonly string[] {
   const { publicUrl, tokensUrl = publicUrl, storageNode: node, isStoragePortTaken, storageBefore } = plan;
-  const isForOthers = ![publicUrl, tokensUrl].every(leadsToOwnMachine) || !isLoopback(listenHostOf(config));
+  const hasRemoteUsers = ![publicUrl, tokensUrl].every(isLoopbackUrl) || !isLoopback(listenHostOf(config));
   const data =
     node === undefined ? 'users cannot sync yet' : `users are sent to that program for their data, at ${node}`;
-  const remedy = storageBefore.hasRecords
+  const fix = storageBefore.hasRecords
     ? 'stop that program and restart the box, which holds the data'
     : 'choose another port, or set BOX_STORAGE_NODE if that program is a storage server';
   return [
     ...(isStoragePortTaken
-      ? [`BOX_STORAGE_PORT: another program is using the port of the storage service, so ${data}; ${remedy}`]
+      ? [`BOX_STORAGE_PORT: another program is using the port of the storage service, so ${data}; ${fix}`]
       : []),
-    ...(isForOthers && config.BOX_STORAGE_NODE === undefined && node !== undefined && leadsToOwnMachine(node)
+    ...(hasRemoteUsers && config.BOX_STORAGE_NODE === undefined && node !== undefined && isLoopbackUrl(node)
       ? [`BOX_STORAGE_URL: is missing, so remote users are sent to the loopback URL ${node} for their data`]
       : []),
   ];
 }
 
 /** Warns if a new, empty storage service has taken over the address of an external one. */
-function lostData({ storagePort, storageBefore, storageNode }: Places): readonly string[] {
+function lostDataWarnings({ storagePort, storageBefore, storageNode }: Endpoints): readonly string[] {
   if (storagePort === 0) return [];
-  const isTakenOver = !storageBefore.hasRecords && storageNode === USUAL_STORAGE_NODE;
+  const isTakenOver = !storageBefore.hasRecords && storageNode === DEFAULT_STORAGE_NODE;
   return [
-    ...(isTakenOver && (storageBefore.people.get(USUAL_STORAGE_NODE) ?? 0) > 0
+    ...(isTakenOver && (storageBefore.people.get(DEFAULT_STORAGE_NODE) ?? 0) > 0
       ? [
-          `BOX_STORAGE_NODE: is missing, but users have stored data at ${USUAL_STORAGE_NODE}, where a new storage service is now listening; if your own storage server has the data, start it first, then start the box with BOX_STORAGE_NODE ${USUAL_STORAGE_NODE}`,
+          `BOX_STORAGE_NODE: is missing, but users have stored data at ${DEFAULT_STORAGE_NODE}, where a new storage service is now listening; if your own storage server has the data, start it first, then start the box with BOX_STORAGE_NODE ${DEFAULT_STORAGE_NODE}`,
         ]
       : []),
   ];
 }
 
 /** Warns about BOX_* variables that are ignored because command-line options were given. */
-function unreadVariables(environment: Environment): readonly string[] {
+function ignoredVariableWarnings(environment: Environment): readonly string[] {
   return Object.keys(environment)
     .filter((name) => name.startsWith('BOX_'))
     .map((name) => `${name}: is ignored because command-line options were given`);

@@ -9,9 +9,9 @@ import { readAddresses } from '../syncstorage/store/addresses.ts';
 import type { DataFolder } from './data-folder.ts';
 
 /** A child process of a killed box may still hold a database lock. */
-const BUSY_MS_MAX = 5000;
+const BUSY_TIMEOUT_MS = 5000;
 
-export interface StorageBefore {
+export interface StorageHistory {
   /** The secrets of the known storage nodes. */
   readonly nodeSecrets: NodeSecrets;
   /** Whether the built-in storage service has run before. */
@@ -22,15 +22,15 @@ export interface StorageBefore {
   readonly people: ReadonlyMap<string, number>;
 }
 
-export function readStorageBefore(
+export function readStorageHistory(
   { recordsFile, sqliteFile }: Pick<DataFolder, 'recordsFile' | 'sqliteFile'>,
   nodeSecrets: NodeSecrets,
-): StorageBefore {
+): StorageHistory {
   return {
     nodeSecrets,
     hasRecords: existsSync(recordsFile),
     addresses: readOwnAddresses(recordsFile),
-    people: new Map(readFrom(sqliteFile, readPeople)),
+    people: new Map(readFrom(sqliteFile, readUserCounts)),
   };
 }
 
@@ -60,7 +60,7 @@ export function hasUsersToMove(
  * @throws SQLite errors, because guessing could deactivate a user's data
  */
 export function readActivity(recordsFile: string, uid: number): DataActivity {
-  using database = new DatabaseSync(recordsFile, { readOnly: true, timeout: BUSY_MS_MAX });
+  using database = new DatabaseSync(recordsFile, { readOnly: true, timeout: BUSY_TIMEOUT_MS });
   // Use record timestamps, because a restore advances the collection timestamps.
   const collections = database
     .prepare(
@@ -72,7 +72,7 @@ export function readActivity(recordsFile: string, uid: number): DataActivity {
   return { hasRecords: collections.length > 0, writtenAt: Math.max(0, ...ofUser.map(({ at }) => Number(at))) };
 }
 
-function readPeople(database: DatabaseSync): readonly (readonly [string, number])[] {
+function readUserCounts(database: DatabaseSync): readonly (readonly [string, number])[] {
   const nodes = database.prepare('SELECT node, current_load AS people FROM nodes').all();
   return nodes.map(({ node, people }) => [String(node), Number(people)]);
 }
@@ -81,7 +81,7 @@ function readPeople(database: DatabaseSync): readonly (readonly [string, number]
 function readFrom<Value>(file: string, read: (database: DatabaseSync) => Value): Value | undefined {
   if (!existsSync(file)) return undefined;
   try {
-    const database = new DatabaseSync(file, { readOnly: true, timeout: BUSY_MS_MAX });
+    const database = new DatabaseSync(file, { readOnly: true, timeout: BUSY_TIMEOUT_MS });
     try {
       return read(database);
     } finally {

@@ -6,17 +6,17 @@ import { pendingSecrets, signingSecretSchema } from '../assignments/signing-secr
 import type { Child } from '../platform/child.ts';
 import type { Log } from '../platform/log.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
-import { startRepeated } from './repeated.ts';
+import { startPeriodicJob } from './repeated.ts';
 import { forkRole } from './role-process.ts';
 
 const MINUTE_MS = 60_000;
 const PURGE_EVERY_MS = 24 * 60 * MINUTE_MS;
 /** Delayed because the box is busy at startup. */
 const PURGE_FIRST_MS = 10 * MINUTE_MS;
-const PURGE_MS_MAX = 60 * MINUTE_MS;
-const ASK_EVERY_MS = 5000;
-const UNASKED_MS_MAX = 60 * MINUTE_MS;
-const OLD_SECRET_SIGNS =
+const PURGE_TIMEOUT_MS = 60 * MINUTE_MS;
+const POLL_INTERVAL_MS = 5000;
+const UNREACHABLE_TIMEOUT_MS = 60 * MINUTE_MS;
+const OLD_SECRET_WARNING =
   'tokens for a storage node are still signed with its old secret: configure the new one (`picl-idp secrets show NODE`) and restart the node; if that is done but this host cannot reach the node, run `picl-idp secrets rotate NODE --in 0`';
 
 interface PurgingOptions {
@@ -32,7 +32,7 @@ interface PurgingOptions {
 /** Runs `picl-idp purge` once a day. */
 export function startPurging({ program, folder, log, firstAfterMs = PURGE_FIRST_MS }: PurgingOptions): Child {
   const name = 'purge';
-  return startRepeated({
+  return startPeriodicJob({
     name,
     start: () =>
       forkRole({
@@ -44,12 +44,12 @@ export function startPurging({ program, folder, log, firstAfterMs = PURGE_FIRST_
       }),
     log,
     firstAfterMs,
-    everyMs: PURGE_EVERY_MS,
-    runMsMax: PURGE_MS_MAX,
+    intervalMs: PURGE_EVERY_MS,
+    timeoutMs: PURGE_TIMEOUT_MS,
   });
 }
 
-interface FollowingOptions {
+interface WatchOptions {
   /** Reference to the token servers' signing secret. */
   readonly reference: string;
   readonly log: Log;
@@ -60,7 +60,7 @@ interface FollowingOptions {
 }
 
 /** The state of a node whose new secret is not active yet. */
-interface Wait {
+interface PendingRotation {
   /** When the node was first probed, in ms since the epoch. */
   readonly since: number;
   readonly hasRefused: boolean;
@@ -72,20 +72,20 @@ interface Wait {
  * may be able to reach a node that this host cannot. Such a node's secret is activated after an hour, unless the node
  * has rejected it.
  */
-export function followRotations(options: FollowingOptions): Child {
-  const { reference, log, askEveryMs = ASK_EVERY_MS, unaskedMsMax = UNASKED_MS_MAX } = options;
-  const waits = new Map<string, Wait>();
-  let isAsking = false;
-  const askOne = async (node: string, secret: string) => {
+export function watchRotations(options: WatchOptions): Child {
+  const { reference, log, askEveryMs = POLL_INTERVAL_MS, unaskedMsMax = UNREACHABLE_TIMEOUT_MS } = options;
+  const waits = new Map<string, PendingRotation>();
+  let isPolling = false;
+  const pollNode = async (node: string, secret: string) => {
     // Imported lazily, because rotations are rare.
-    const { signWithNewSecret, takeUpSecret } = await import('../operator/assignments/rotation.ts');
-    const obstacle = await takeUpSecret(reference, { node, service: SYNC_SERVICE });
+    const { signWithNewSecret, tryActivateSecret } = await import('../operator/assignments/rotation.ts');
+    const obstacle = await tryActivateSecret(reference, { node, service: SYNC_SERVICE });
     if (obstacle === undefined) {
       log.info({ node }, 'a storage node accepted its new secret: tokens are now signed with it');
       return;
     }
     const before = waits.get(node);
-    if (before?.obstacle !== obstacle.text) log.warn({ node, reason: obstacle.text }, OLD_SECRET_SIGNS);
+    if (before?.obstacle !== obstacle.text) log.warn({ node, reason: obstacle.text }, OLD_SECRET_WARNING);
     const { since, hasRefused } = before ?? { since: Date.now(), hasRefused: false };
     const wait = { since, hasRefused: hasRefused || obstacle.isRefusal, obstacle: obstacle.text };
     waits.set(node, wait);
@@ -93,20 +93,20 @@ export function followRotations(options: FollowingOptions): Child {
     await signWithNewSecret(reference, { node, secret });
     log.warn({ node }, 'a storage node is unreachable: tokens are now signed with its new secret');
   };
-  const ask = async () => {
+  const poll = async () => {
     const waiting = pendingSecrets(await readJsonSecret(reference, signingSecretSchema));
     for (const node of waits.keys()) if (!waiting.has(node)) waits.delete(node);
-    for (const [node, secret] of waiting) await askOne(node, secret);
+    for (const [node, secret] of waiting) await pollNode(node, secret);
   };
   const timer = setInterval(() => {
-    if (isAsking) return;
-    isAsking = true;
-    ask()
+    if (isPolling) return;
+    isPolling = true;
+    poll()
       .catch((err: unknown) => log.warn({ err }, 'failed to activate new storage node secrets'))
       .finally(() => {
-        isAsking = false;
+        isPolling = false;
       });
   }, askEveryMs);
   const end = () => clearInterval(timer);
-  return { name: 'rotations', pid: () => undefined, expectEnd: end, stop: async () => end() };
+  return { name: 'rotations', pid: () => undefined, expectExit: end, stop: async () => end() };
 }

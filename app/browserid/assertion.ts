@@ -5,7 +5,7 @@
 
 import { isJsonTooDeep, JSON_DEPTH_MAX } from '../platform/json-depth.ts';
 import type { SignedText } from './signatures.ts';
-import { type DescribedKey, describedKey } from './verification-key.ts';
+import { type SerializedKey, serializedKeySchema } from './verification-key.ts';
 
 type Claims = Readonly<Record<string, unknown>>;
 
@@ -24,25 +24,25 @@ export interface AttestedUser {
   readonly email: string;
   /** The host that claims to have signed the certificate. Not verified yet. */
   readonly issuer: string;
-  readonly userKey: DescribedKey;
+  readonly userKey: SerializedKey;
   /** The certificate's claims. Integers above 2^53 are `bigint`. */
   readonly claims: Claims;
 }
 
 /** The reason for rejecting an assertion. */
-export type AssertionFault = 'malformed' | 'chain' | 'audience' | 'expired' | 'issuer' | 'signature';
+export type AssertionErrorKind = 'malformed' | 'chain' | 'audience' | 'expired' | 'issuer' | 'signature';
 
 export class AssertionRefused extends Error {
   override readonly name = 'AssertionRefused';
-  readonly fault: AssertionFault;
-  constructor(fault: AssertionFault, message: string) {
+  readonly fault: AssertionErrorKind;
+  constructor(fault: AssertionErrorKind, message: string) {
     super(message);
     this.fault = fault;
   }
 }
 
 /** Allowed clock skew for `iat`. Issuers backdate certificates by the same amount. */
-const ISSUED_AHEAD_MS_MAX = 10_000;
+const CLOCK_SKEW_MS = 10_000;
 
 const EMAIL = /^[\w!#$%&'*+/=?^`{|}~.-]{1,64}@([\w.-]{1,190}(?::\d{1,5})?)$/;
 const HOST = /^[\w.-]{1,190}(?::\d{1,5})?$/;
@@ -92,7 +92,7 @@ function readJson(base64url: string): Claims {
   if (isJsonTooDeep(text)) throw malformed(`JSON is nested more than ${JSON_DEPTH_MAX} levels deep`);
   let value: unknown;
   try {
-    value = LONG_NUMBER.test(text) ? JSON.parse(text, exactly) : JSON.parse(text);
+    value = LONG_NUMBER.test(text) ? JSON.parse(text, reviveBigInt) : JSON.parse(text);
   } catch {
     throw malformed('not JSON');
   }
@@ -101,7 +101,7 @@ function readJson(base64url: string): Claims {
 }
 
 /** A JSON.parse reviver that returns large integers as `bigint` instead of rounding them. */
-function exactly(_name: string, value: unknown, { source }: { readonly source?: string } = {}): unknown {
+function reviveBigInt(_name: string, value: unknown, { source }: { readonly source?: string } = {}): unknown {
   const isRounded = typeof value === 'number' && !Number.isSafeInteger(value) && /^-?\d+$/.test(source ?? '');
   return isRounded ? BigInt(source ?? '') : value;
 }
@@ -123,7 +123,7 @@ export function attestedUser(
   const email = typeof principal === 'object' && principal !== null ? Reflect.get(principal, 'email') : undefined;
   if (typeof email !== 'string' || !EMAIL.test(email)) throw malformed('no e-mail address');
   if (typeof issuer !== 'string' || !HOST.test(issuer)) throw malformed('no issuer');
-  const userKey = describedKey.safeParse(ownKey ?? laterKey);
+  const userKey = serializedKeySchema.safeParse(ownKey ?? laterKey);
   if (!userKey.success) throw malformed('no key of the user');
   return { email, issuer, userKey: userKey.data, claims: certificate.claims };
 }
@@ -142,8 +142,7 @@ function checkTimes({ exp, iat }: Claims, now: number): void {
   if (!isTime(exp)) throw malformed('no end of validity');
   if (iat !== undefined && !isTime(iat)) throw malformed('no time of issue');
   if (exp <= now) throw new AssertionRefused('expired', 'expired');
-  if (iat !== undefined && iat > now + ISSUED_AHEAD_MS_MAX)
-    throw new AssertionRefused('expired', 'issued later than now');
+  if (iat !== undefined && iat > now + CLOCK_SKEW_MS) throw new AssertionRefused('expired', 'issued later than now');
 }
 
 function isTime(value: unknown): value is number | bigint {

@@ -4,7 +4,7 @@
  */
 
 /** Certificates are backdated to allow for clock skew at relying services. */
-const ISSUED_BEFORE_MS = 10_000;
+const BACKDATE_MS = 10_000;
 
 interface CertificateInput {
   /** The account id, 32 hex characters. */
@@ -32,7 +32,7 @@ interface CertificateInput {
 export function certificatePayload(input: CertificateInput, now: number): Readonly<Record<string, unknown>> {
   return {
     iss: input.domain,
-    iat: now - ISSUED_BEFORE_MS,
+    iat: now - BACKDATE_MS,
     exp: now + input.durationMs,
     'public-key': input.publicKey,
     principal: { email: `${input.uid}@${input.domain}` },

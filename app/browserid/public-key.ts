@@ -11,7 +11,7 @@ const number = z
   .regex(/^[\w-]+$/);
 
 /** The required fields for each algorithm, in the order in which missing ones are reported. */
-const KEY_MEMBERS = { RS: ['n', 'e'], DS: ['y', 'p', 'q', 'g'] } as const;
+const REQUIRED_FIELDS = { RS: ['n', 'e'], DS: ['y', 'p', 'q', 'g'] } as const;
 
 /** A client's key as sent. Numbers are decimal, hex or base64url strings whose values are not validated. */
 export const clientPublicKey = z.strictObject({
@@ -27,6 +27,6 @@ export const clientPublicKey = z.strictObject({
 type ClientPublicKey = z.infer<typeof clientPublicKey>;
 
 /** Returns the first required field that the key lacks. */
-export function missingKeyMember(key: ClientPublicKey): string | undefined {
-  return KEY_MEMBERS[key.algorithm].find((name) => key[name] === undefined);
+export function missingKeyField(key: ClientPublicKey): string | undefined {
+  return REQUIRED_FIELDS[key.algorithm].find((name) => key[name] === undefined);
 }

@@ -8,8 +8,8 @@ import { LRUCache } from 'lru-cache';
 import { dsaSignature } from './dsa-key.ts';
 import {
   type BrowserIdAlgorithm,
-  type DescribedKey,
   importVerificationKey,
+  type SerializedKey,
   type VerificationKey,
 } from './verification-key.ts';
 
@@ -27,7 +27,7 @@ export interface SignatureCheck {
   /** The issuer's keys as JSON strings. One of them must have signed the certificate. */
   readonly issuerKeys: readonly string[];
   readonly assertion: SignedText;
-  readonly userKey: DescribedKey;
+  readonly userKey: SerializedKey;
 }
 
 const HASHES: Readonly<Record<BrowserIdAlgorithm, string>> = {
@@ -64,17 +64,18 @@ export function createSignatureVerifier(): {
 } {
   const issuerKeys = new LRUCache<string, { readonly key: VerificationKey | undefined }>({
     max: ISSUER_KEYS_MAX,
-    memoMethod: (described) => ({ key: importVerificationKey(JSON.parse(described) as DescribedKey) }),
+    memoMethod: (described) => ({ key: importVerificationKey(JSON.parse(described) as SerializedKey) }),
   });
-  const ofCertificate = ({ certificate, issuerKeys: described }: SignatureCheck) =>
-    described.flatMap((key) => verificationOf(certificate, issuerKeys.memo(key).key));
-  const ofAssertion = ({ assertion, userKey }: SignatureCheck) =>
-    verificationOf(assertion, importVerificationKey(userKey));
+  const certificateVerifications = ({ certificate, issuerKeys: described }: SignatureCheck) =>
+    described.flatMap((key) => prepareVerification(certificate, issuerKeys.memo(key).key));
+  const assertionVerifications = ({ assertion, userKey }: SignatureCheck) =>
+    prepareVerification(assertion, importVerificationKey(userKey));
   return {
-    check: (check) => ofCertificate(check).some(isRight) && ofAssertion(check).some(isRight),
+    check: (check) =>
+      certificateVerifications(check).some(verifySync) && assertionVerifications(check).some(verifySync),
     checkLater: async (check) => {
-      const isCertified = await isAnyRight(ofCertificate(check));
-      return isCertified && isAnyRight(ofAssertion(check));
+      const isCertified = await verifyAny(certificateVerifications(check));
+      return isCertified && verifyAny(assertionVerifications(check));
     },
   };
 }
@@ -83,13 +84,16 @@ export function createSignatureVerifier(): {
  * Verifies RSA synchronously, because with a small exponent that is cheaper than a thread switch. DSA costs several
  * times more, so it uses the thread pool.
  */
-async function isAnyRight(verifications: readonly Verification[]): Promise<boolean> {
-  for (const one of verifications) if (one.isRsa ? isRight(one) : await isRightLater(one)) return true;
+async function verifyAny(verifications: readonly Verification[]): Promise<boolean> {
+  for (const one of verifications) if (one.isRsa ? verifySync(one) : await verifyAsync(one)) return true;
   return false;
 }
 
 /** Returns an empty array if the algorithm or signature length does not match the key. */
-function verificationOf({ algorithm, text, signature }: SignedText, key: VerificationKey | undefined): Verification[] {
+function prepareVerification(
+  { algorithm, text, signature }: SignedText,
+  key: VerificationKey | undefined,
+): Verification[] {
   if (key === undefined || key.algorithm !== algorithm) return [];
   const bytes = Buffer.from(signature, 'base64url');
   if (bytes.length === 0 || bytes.length > key.signatureBytes) return [];
@@ -99,16 +103,16 @@ function verificationOf({ algorithm, text, signature }: SignedText, key: Verific
       ? bytes
       : Buffer.concat([Buffer.alloc(key.signatureBytes - bytes.length), bytes]);
   const isRsa = algorithm.startsWith('RS');
-  const own = isRsa ? padded : dsaSignature(padded);
-  return [{ hash: HASHES[key.algorithm], text: Buffer.from(text), key: key.key, signature: own, isRsa }];
+  const encoded = isRsa ? padded : dsaSignature(padded);
+  return [{ hash: HASHES[key.algorithm], text: Buffer.from(text), key: key.key, signature: encoded, isRsa }];
 }
 
-function isRight({ hash, text, key, signature }: Verification): boolean {
+function verifySync({ hash, text, key, signature }: Verification): boolean {
   return verify(hash, text, key, signature);
 }
 
-function isRightLater({ hash, text, key, signature }: Verification): Promise<boolean> {
+function verifyAsync({ hash, text, key, signature }: Verification): Promise<boolean> {
   return new Promise((resolve, reject) =>
-    verify(hash, text, key, signature, (error, right) => (error === null ? resolve(right) : reject(error))),
+    verify(hash, text, key, signature, (error, isValid) => (error === null ? resolve(isValid) : reject(error))),
   );
 }

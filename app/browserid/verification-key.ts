@@ -14,7 +14,7 @@ const number = z.string().min(1).max(NUMBER_CHARACTERS_MAX);
  * A key in any published format: original BrowserID with decimal (RS) or hex (DS) numbers, BrowserID version 2012.08.15
  * with base64url numbers, or JWK. Unknown fields are ignored.
  */
-export const describedKey = z.union([
+export const serializedKeySchema = z.union([
   z.object({
     algorithm: z.literal('RS'),
     version: z.string().optional(),
@@ -34,7 +34,7 @@ export const describedKey = z.union([
   z.object({ kty: z.literal('RSA'), n: number, e: number }),
   z.object({ kty: z.literal('DSA'), p: number, q: number, g: number, y: number }),
 ]);
-export type DescribedKey = z.infer<typeof describedKey>;
+export type SerializedKey = z.infer<typeof serializedKeySchema>;
 
 /**
  * RS is RSA with PKCS #1 v1.5 and SHA-256 for all key sizes. DS is DSA with SHA-1 or SHA-256, depending on key size.
@@ -56,47 +56,49 @@ const DSA_ALGORITHMS: Readonly<Record<string, BrowserIdAlgorithm>> = { '1024/160
 const EXPONENT_BITS_MAX = 32;
 
 /** @returns undefined if the key is invalid or its size is not defined by BrowserID. */
-export function importVerificationKey(described: DescribedKey): VerificationKey | undefined {
+export function importVerificationKey(serialized: SerializedKey): VerificationKey | undefined {
   try {
-    return 'n' in described ? importRsaKey(described) : importDsaKey(described);
+    return 'n' in serialized ? importRsaKey(serialized) : importDsaKey(serialized);
   } catch {
     // A number was malformed, or OpenSSL rejected the key.
     return undefined;
   }
 }
 
-function importRsaKey(described: Extract<DescribedKey, { n: string }>): VerificationKey | undefined {
-  const encoding = encodingOf(described, 'decimal');
-  const [n, e] = [bytesOf(described.n, encoding), bytesOf(described.e, encoding)];
-  const algorithm = RSA_ALGORITHMS[bitsOf(n)];
-  if (algorithm === undefined || bitsOf(e) > EXPONENT_BITS_MAX) return undefined;
+function importRsaKey(serialized: Extract<SerializedKey, { n: string }>): VerificationKey | undefined {
+  const encoding = encodingOf(serialized, 'decimal');
+  const [n, e] = [decodeNumber(serialized.n, encoding), decodeNumber(serialized.e, encoding)];
+  const algorithm = RSA_ALGORITHMS[bitLength(n)];
+  if (algorithm === undefined || bitLength(e) > EXPONENT_BITS_MAX) return undefined;
   const jwk = { kty: 'RSA', n: n.toString('base64url'), e: e.toString('base64url') };
   return { algorithm, key: createPublicKey({ key: jwk, format: 'jwk' }), signatureBytes: n.length };
 }
 
-function importDsaKey(described: Extract<DescribedKey, { y: string }>): VerificationKey | undefined {
-  const encoding = encodingOf(described, 'hex');
+function importDsaKey(serialized: Extract<SerializedKey, { y: string }>): VerificationKey | undefined {
+  const encoding = encodingOf(serialized, 'hex');
   const group = {
-    p: bytesOf(described.p, encoding),
-    q: bytesOf(described.q, encoding),
-    g: bytesOf(described.g, encoding),
+    p: decodeNumber(serialized.p, encoding),
+    q: decodeNumber(serialized.q, encoding),
+    g: decodeNumber(serialized.g, encoding),
   };
-  const y = bytesOf(described.y, encoding);
-  const algorithm = DSA_ALGORITHMS[`${bitsOf(group.p)}/${bitsOf(group.q)}`];
+  const y = decodeNumber(serialized.y, encoding);
+  const algorithm = DSA_ALGORITHMS[`${bitLength(group.p)}/${bitLength(group.q)}`];
   if (algorithm === undefined || group.g.length > group.p.length || y.length > group.p.length) return undefined;
   return { algorithm, key: dsaPublicKey(group, y), signatureBytes: 2 * group.q.length };
 }
 
 /** A JWK always uses base64url, even if it also has BrowserID's `algorithm` field. */
-function encodingOf(described: DescribedKey, own: Encoding): Encoding {
-  return described.kty !== undefined || ('version' in described && described.version !== undefined) ? 'base64url' : own;
+function encodingOf(serialized: SerializedKey, fallback: Encoding): Encoding {
+  return serialized.kty !== undefined || ('version' in serialized && serialized.version !== undefined)
+    ? 'base64url'
+    : fallback;
 }
 
 const HEX = /^[0-9a-fA-F]+$/;
 const BASE64URL = /^[\w-]+$/;
 
 /** @returns the number's bytes without leading zeros. @throws Error if the text is not a positive number. */
-function bytesOf(text: string, encoding: Encoding): Buffer {
+function decodeNumber(text: string, encoding: Encoding): Buffer {
   const bytes =
     encoding === 'base64url' ? fromBase64url(text) : fromHex(encoding === 'hex' ? text : hexOfDecimal(text));
   const first = bytes.findIndex((byte) => byte !== 0);
@@ -119,6 +121,6 @@ function hexOfDecimal(text: string): string {
   return BigInt(text).toString(16);
 }
 
-function bitsOf(bytes: Buffer): number {
+function bitLength(bytes: Buffer): number {
   return 8 * bytes.length - Math.clz32(bytes[0] ?? 0) + 24;
 }

@@ -6,7 +6,7 @@ import { ConfigError } from '../platform/config.ts';
 import { EXIT_CONFIG } from '../platform/lifecycle.ts';
 import { createLogger } from '../platform/log.ts';
 import { SecretUnavailable } from '../platform/secrets.ts';
-import { tableCommands } from './commands/command-line.ts';
+import { createNodeCommands } from './commands/command-line.ts';
 import { ParametersRefused } from './commands/table.ts';
 import { readRingNodeConfig } from './config.ts';
 import { admitCommand } from './configuration/admit.ts';
@@ -14,33 +14,33 @@ import { configurationCommand } from './configuration/command.ts';
 import { NodeSecretUnusable } from './configuration/node-secret.ts';
 import { StartRefused } from './configuration/volume.ts';
 import { healthCommand } from './health/command.ts';
-import type { IdentityParts } from './identity/identity.ts';
+import type { IdentityDeps } from './identity/identity.ts';
 import { keepRoutesCommand } from './identity/keep-routes.ts';
 import { ManagementError } from './management/client.ts';
 
 const log = createLogger({ service: 'cassandra-node' });
-const parts = { environment: process.env, log, now: Date.now, print: (text: string) => console.log(text) };
+const deps = { environment: process.env, log, now: Date.now, print: (text: string) => console.log(text) };
 
 const program = new Command('cassandra-node')
   .description('Configures, monitors and manages the Cassandra node on this host.')
   .showHelpAfterError('(cassandra-node --help lists the commands)')
-  .addCommand(identityCommand(parts))
-  .addCommand(keepRoutesCommand(parts))
-  .addCommand(configurationCommand(parts))
-  .addCommand(admitCommand(parts))
-  .addCommand(healthCommand(parts));
-for (const command of tableCommands(parts)) program.addCommand(command);
+  .addCommand(identityCommand(deps))
+  .addCommand(keepRoutesCommand(deps))
+  .addCommand(configurationCommand(deps))
+  .addCommand(admitCommand(deps))
+  .addCommand(healthCommand(deps));
+for (const command of createNodeCommands(deps)) program.addCommand(command);
 await program.parseAsync().catch(fail);
 
 /** Runs at boot, after the volume is mounted and before Cassandra starts. */
-function identityCommand(parts: IdentityParts): Command {
+function identityCommand(deps: IdentityDeps): Command {
   return new Command('identity')
     .description("Attaches the node's network interface and configures its address. Safe to run again.")
     .action(async () => {
-      const config = readRingNodeConfig(parts.environment);
+      const config = readRingNodeConfig(deps.environment);
       // Import lazily, so that the long-running commands do not keep the EC2 client in memory.
-      const { takeIdentity } = await import('./identity/identity.ts');
-      await takeIdentity(config, parts);
+      const { attachIdentity } = await import('./identity/identity.ts');
+      await attachIdentity(config, deps);
     });
 }
 

@@ -63,34 +63,34 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
     language: undefined,
     ...options,
   });
-  const get = <Answer>(path: string, token?: ClientRequest['token']) =>
-    transport.send({ method: 'GET', path, ...(token === undefined ? {} : { token }) }) as Promise<Answer>;
-  const post = <Answer = Record<string, never>>(
+  const get = <Result>(path: string, token?: ClientRequest['token']) =>
+    transport.send({ method: 'GET', path, ...(token === undefined ? {} : { token }) }) as Promise<Result>;
+  const post = <Result = Record<string, never>>(
     path: string,
     body: Readonly<Record<string, unknown>>,
     token?: ClientRequest['token'],
-  ) => transport.send({ method: 'POST', path, body, ...(token === undefined ? {} : { token }) }) as Promise<Answer>;
+  ) => transport.send({ method: 'POST', path, body, ...(token === undefined ? {} : { token }) }) as Promise<Result>;
   const session = (token: string) => deriveTokenKeys('sessionToken', token);
 
   /**
    * Sends a password-authenticated request. If the service returns a different spelling of the email address, retries
    * once with that spelling.
    */
-  const withStoredSpelling = async <Answer>(
+  const withStoredSpelling = async <Result>(
     { email, password }: { email: string; password: string },
-    ask: (credentials: ClientCredentials, retried: boolean) => Promise<Answer>,
-  ): Promise<Answer> => {
+    send: (credentials: ClientCredentials, retried: boolean) => Promise<Result>,
+  ): Promise<Result> => {
     try {
-      return await ask(await deriveCredentials(email, password), false);
+      return await send(await deriveCredentials(email, password), false);
     } catch (error) {
       const stored =
         error instanceof AccountsError && error.errno === ERRNO_EMAIL_CASE ? error.extras['email'] : undefined;
       if (typeof stored !== 'string') throw error;
-      return ask(await deriveCredentials(stored, password), true);
+      return send(await deriveCredentials(stored, password), true);
     }
   };
 
-  type SessionAnswer = Omit<Session, 'verified' | 'unwrapBkey'> & { readonly verified?: boolean };
+  type SessionResponse = Omit<Session, 'verified' | 'unwrapBkey'> & { readonly verified?: boolean };
 
   const fetchKeys = async ({
     keyFetchToken,
@@ -121,7 +121,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
       device?: DeviceChange;
     } & MailOptions): Promise<Session> => {
       const { authPW, unwrapBkey } = await deriveCredentials(email, password);
-      const created = await post<SessionAnswer>(`/v1/account/create${keysQuery(keys)}`, {
+      const created = await post<SessionResponse>(`/v1/account/create${keysQuery(keys)}`, {
         email,
         authPW,
         preVerified,
@@ -147,7 +147,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
       withStoredSpelling({ email, password }, async ({ email: salted, authPW, unwrapBkey }, retried) => {
         const original = retried ? { originalLoginEmail: email } : {};
         const body = { email: salted, authPW, service, reason, ...original };
-        const opened = await post<SessionAnswer>(`/v1/account/login${keysQuery(keys)}`, body);
+        const opened = await post<SessionResponse>(`/v1/account/login${keysQuery(keys)}`, body);
         return { verified: false, ...opened, unwrapBkey };
       }),
 
@@ -226,7 +226,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
         sessionToken: sessionToken === undefined ? undefined : session(sessionToken).id,
       };
       const token = deriveTokenKeys('passwordChangeToken', started.passwordChangeToken);
-      const changed = await post<SessionAnswer>(`/v1/password/change/finish${keysQuery(keys)}`, body, token);
+      const changed = await post<SessionResponse>(`/v1/password/change/finish${keysQuery(keys)}`, body, token);
       return sessionToken === undefined ? undefined : { verified: started.verified, ...changed, unwrapBkey };
     },
 
@@ -268,7 +268,7 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
     }): Promise<Session | undefined> => {
       const { authPW, unwrapBkey } = await deriveCredentials(email, newPassword);
       const token = deriveTokenKeys('accountResetToken', accountResetToken);
-      const reset = await post<SessionAnswer>(
+      const reset = await post<SessionResponse>(
         `/v1/account/reset${keysQuery(keys)}`,
         { authPW, email, sessionToken: wantsSession || undefined },
         token,

@@ -94,7 +94,7 @@ export function createTransport(options: TransportOptions): Transport {
     return true;
   };
 
-  const attemptInTime = async (request: ClientRequest): Promise<Readonly<Record<string, unknown>>> => {
+  const attemptWithClockSync = async (request: ClientRequest): Promise<Readonly<Record<string, unknown>>> => {
     try {
       return await attempt(request);
     } catch (error) {
@@ -104,8 +104,8 @@ export function createTransport(options: TransportOptions): Transport {
   };
 
   /** The delay before a retry; undefined when a retry is useless or unsafe. */
-  const waitBeforeRetry = (request: ClientRequest, error: unknown): number | undefined => {
-    if (!(error instanceof AccountsError && isSafeToRepeat(request, error))) return undefined;
+  const retryDelayMs = (request: ClientRequest, error: unknown): number | undefined => {
+    if (!(error instanceof AccountsError && isRetryable(request, error))) return undefined;
     const waitMs = 1000 * Number(error.extras['retryAfter'] ?? RETRY_AFTER_SECONDS);
     return waitMs <= retryAfterMsMax ? waitMs : undefined;
   };
@@ -114,9 +114,9 @@ export function createTransport(options: TransportOptions): Transport {
     send: async (request) => {
       for (let retries = 0; ; retries += 1) {
         try {
-          return await attemptInTime(request);
+          return await attemptWithClockSync(request);
         } catch (error) {
-          const waitMs = retries < retriesMax ? waitBeforeRetry(request, error) : undefined;
+          const waitMs = retries < retriesMax ? retryDelayMs(request, error) : undefined;
           if (waitMs === undefined) throw error;
           await pause(waitMs);
         }
@@ -130,14 +130,15 @@ export function createTransport(options: TransportOptions): Transport {
  * 503 can follow a completed write, so only reads and idempotent requests are retried. Requests that consume a one-time
  * token, set a password or send email are left to the caller.
  */
-function isSafeToRepeat({ method, path }: ClientRequest, { errno }: AccountsError): boolean {
+function isRetryable({ method, path }: ClientRequest, { errno }: AccountsError): boolean {
   if (errno === ERRNO_TOO_MANY) return true;
   if (errno !== ERRNO_UNAVAILABLE) return false;
   return (
-    (method === 'GET' && !path.startsWith('/v1/account/keys')) || REPEATABLE.some((start) => path.startsWith(start))
+    (method === 'GET' && !path.startsWith('/v1/account/keys')) ||
+    RETRYABLE_PATHS.some((start) => path.startsWith(start))
   );
 }
-const REPEATABLE = [
+const RETRYABLE_PATHS = [
   '/v1/account/login',
   '/v1/account/status',
   '/v1/certificate/sign',

@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import type { Log } from '../platform/log.ts';
 import { readTopicMessage } from '../platform/queue-reader.ts';
-import { accountOfAddress } from '../storage/account-of-address.ts';
+import { findAccountByAddress } from '../storage/account-of-address.ts';
 import type { AccountStore } from '../storage/ports.ts';
 import { deleteEvent } from './commands/account-events.ts';
 
@@ -35,10 +35,10 @@ const REQUESTER = { clientAddress: 'bounces' };
  * Handles one message from the bounce queue. An invalid message is logged and dropped, so that it is not redelivered
  * forever.
  */
-export async function handleBounceMessage(body: string, parts: Parameters<typeof handleBounce>[1]): Promise<void> {
+export async function handleBounceMessage(body: string, deps: Parameters<typeof handleBounce>[1]): Promise<void> {
   const notices = readBounceMessage(body);
-  if (notices === undefined) parts.log.warn('ignored a bounce queue message that is not an SES notification');
-  for (const notice of notices ?? []) await handleBounce(notice, parts);
+  if (notices === undefined) deps.log.warn('ignored a bounce queue message that is not an SES notification');
+  for (const notice of notices ?? []) await handleBounce(notice, deps);
 }
 
 /** Deletes an unverified account after a hard bounce or complaint. For a verified account, only logs the event. */
@@ -46,7 +46,7 @@ export async function handleBounce(
   { kind, email }: BounceNotice,
   { store, now, log }: { store: AccountStore; now: () => number; log: Log },
 ): Promise<void> {
-  const account = await accountOfAddress(store, email, REQUESTER);
+  const account = await findAccountByAddress(store, email, REQUESTER);
   if (account === undefined) {
     log.info({ bounce: kind, outcome: 'unknown-account' }, 'email bounce or complaint received');
     return;

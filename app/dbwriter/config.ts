@@ -5,6 +5,7 @@ import { isLoopback } from '../platform/addresses.ts';
 import {
   addressRanges,
   checkTlsFiles,
+  createIssueReporter,
   developmentOrProduction,
   type Environment,
   flag,
@@ -12,10 +13,9 @@ import {
   httpUrl,
   integerFrom,
   mailAddress,
-  type Need,
-  needOf,
   oneOf,
   port,
+  type ReportIssue,
   readConfig,
   regionName,
   secretReference,
@@ -109,7 +109,7 @@ export const DBWRITER_SETTINGS = z
   })
   .check((payload) => {
     const { value } = payload;
-    const need = needOf(payload);
+    const need = createIssueReporter(payload);
     checkStore('DBWRITER', value, need);
     if (value.DBWRITER_STORE === 'cassandra' && value.DBWRITER_MIGRATE_AT_START)
       need('DBWRITER_MIGRATE_AT_START', 'false with the cassandra store, where an operator runs migrations');
@@ -121,15 +121,15 @@ export const DBWRITER_SETTINGS = z
 
 export type DbwriterConfig = Readonly<z.infer<typeof DBWRITER_SETTINGS>>;
 
-function checkMail(value: DbwriterConfig, need: Need): void {
+function checkMail(value: DbwriterConfig, need: ReportIssue): void {
   if (value.DBWRITER_MAIL_TRANSPORT === 'ses') {
     if (value.DBWRITER_SES_REGION === undefined) need('DBWRITER_SES_REGION', 'is required by the ses transport');
     return;
   }
   if (value.DBWRITER_SMTP_HOST === undefined) need('DBWRITER_SMTP_HOST', 'is required by the smtp transport');
   if (value.DBWRITER_SMTP_PORT === undefined) need('DBWRITER_SMTP_PORT', 'is required by the smtp transport');
-  const isWithin = value.DBWRITER_SMTP_HOST !== undefined && isLoopback(value.DBWRITER_SMTP_HOST);
-  if (value.DBWRITER_SMTP_LOGIN_SECRET !== undefined && value.DBWRITER_SMTP_TLS !== true && !isWithin)
+  const isLocal = value.DBWRITER_SMTP_HOST !== undefined && isLoopback(value.DBWRITER_SMTP_HOST);
+  if (value.DBWRITER_SMTP_LOGIN_SECRET !== undefined && value.DBWRITER_SMTP_TLS !== true && !isLocal)
     need('DBWRITER_SMTP_TLS', 'true when an SMTP password is set');
   if (value.DBWRITER_SES_CONFIGURATION_SET !== undefined)
     need('DBWRITER_SES_CONFIGURATION_SET', 'unset with the smtp transport');
@@ -137,13 +137,13 @@ function checkMail(value: DbwriterConfig, need: Need): void {
     need('DBWRITER_BOUNCE_QUEUE_URL', 'unset unless the transport is ses');
 }
 
-function checkStorage(value: DbwriterConfig, need: Need): void {
+function checkStorage(value: DbwriterConfig, need: ReportIssue): void {
   const { DBWRITER_STORAGE_URL: url, DBWRITER_STORAGE_SECRET: secret } = value;
   if ((url === undefined) !== (secret === undefined))
     need('DBWRITER_STORAGE_URL', 'must be set together with DBWRITER_STORAGE_SECRET');
 }
 
-function checkProduction(value: DbwriterConfig, need: Need): void {
+function checkProduction(value: DbwriterConfig, need: ReportIssue): void {
   if (!value.DBWRITER_PUBLIC_URL.startsWith('https:')) need('DBWRITER_PUBLIC_URL', 'an https URL in production');
   if (!value.DBWRITER_LIMITS) need('DBWRITER_LIMITS', 'true in production');
 }

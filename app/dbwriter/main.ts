@@ -30,7 +30,7 @@ import { startEventRelay } from './events/relay.ts';
 import { readKeyring } from './keyring.ts';
 import { createLimits } from './limits/limits.ts';
 import { createMailQueue } from './mails/queue.ts';
-import { startMailVisits } from './mails/visits.ts';
+import { startMailRetries } from './mails/visits.ts';
 import { startPruning } from './pruning.ts';
 import { callerOf, createDbwriterServer } from './server.ts';
 import { openStorageClient } from './storage-client.ts';
@@ -106,7 +106,7 @@ await runService({
     const stopRelay = await startRelay(config, { store, accountsHost, now, log });
     const { DBWRITER_JOURNAL: journal } = config;
     const stopJournal = journal === undefined ? undefined : startJournaling(openJournal(journal), { store, now, log });
-    const stopVisits = startMailVisits({ store, queue, now, log });
+    const stopMailRetries = startMailRetries({ store, queue, now, log });
     const stopPruning = startPruning({
       store,
       keep: {
@@ -141,7 +141,7 @@ await runService({
         await Promise.all([
           app.drainAndClose(),
           stopPruning(),
-          stopVisits(),
+          stopMailRetries(),
           sweeper.stop(),
           stopRelay?.(),
           stopJournal?.(),
@@ -165,9 +165,9 @@ async function addStorageNode(
   { DBWRITER_STORAGE_NODE: node, DBWRITER_STORAGE_NODE_CAPACITY: capacity }: DbwriterConfig,
 ): Promise<void> {
   if (node === undefined || (await store.addNode(SYNC_SERVICE, { node, capacity })) !== 'added') return;
-  for (const before of await store.nodesOf(SYNC_SERVICE))
-    if (before.node !== node && before.load === 0 && before.node.startsWith('http://127.0.0.1:'))
-      await store.removeNode(SYNC_SERVICE, before.node);
+  for (const existing of await store.nodesOf(SYNC_SERVICE))
+    if (existing.node !== node && existing.load === 0 && existing.node.startsWith('http://127.0.0.1:'))
+      await store.removeNode(SYNC_SERVICE, existing.node);
 }
 
 function storageServiceOf(config: DbwriterConfig) {
@@ -180,15 +180,15 @@ function storageServiceOf(config: DbwriterConfig) {
 /** The SQLite store revokes token server credentials itself, so it needs a relay only to publish to SNS. */
 async function startRelay(
   config: DbwriterConfig,
-  { accountsHost, ...parts }: { store: Store; accountsHost: string; now: () => number; log: Log },
+  { accountsHost, ...deps }: { store: Store; accountsHost: string; now: () => number; log: Log },
 ) {
   const { DBWRITER_EVENT_TOPIC_ARN: topicArn } = config;
   if (topicArn === undefined && config.DBWRITER_STORE === 'sqlite') return undefined;
   const deliver =
     topicArn === undefined
-      ? deliverToAssignments(parts.store, accountsHost)
+      ? deliverToAssignments(deps.store, accountsHost)
       : await deliverToTopic(topicArn, accountsHost);
-  return startEventRelay({ ...parts, deliver });
+  return startEventRelay({ ...deps, deliver });
 }
 
 async function openTransport(config: DbwriterConfig) {

@@ -2,13 +2,13 @@
 
 import type { Log } from '../platform/log.ts';
 import type { AccountStore, PruneOptions } from '../storage/ports.ts';
-import { startRegularWork } from './regular-work.ts';
+import { startPeriodicTask } from './regular-work.ts';
 
-const EVERY_MS = 60_000;
+const INTERVAL_MS = 60_000;
 /** Small enough that a batch blocks other writes for only a few milliseconds. */
-const ROWS_MAX = 200;
+const BATCH_SIZE = 200;
 /** Batches per run. Any remaining rows are deleted in the next run. */
-const STEPS_MAX = 50;
+const MAX_BATCHES = 50;
 
 /** Starts pruning. Safe to run on several dbwriters. @returns a stop function that waits for the current batch. */
 export function startPruning({
@@ -24,12 +24,12 @@ export function startPruning({
 }): () => Promise<void> {
   const prune = async (signal: AbortSignal) => {
     let rows = 0;
-    for (let step = 0; step < STEPS_MAX && !signal.aborted; step += 1) {
-      const removed = await store.prune({ ...keep, now: now(), rowsMax: ROWS_MAX });
+    for (let step = 0; step < MAX_BATCHES && !signal.aborted; step += 1) {
+      const removed = await store.prune({ ...keep, now: now(), rowsMax: BATCH_SIZE });
       rows += removed;
-      if (removed < ROWS_MAX) break;
+      if (removed < BATCH_SIZE) break;
     }
     if (rows > 0) log.info({ rows }, 'pruned');
   };
-  return startRegularWork({ everyMs: EVERY_MS, work: prune, fault: 'pruning failed', log });
+  return startPeriodicTask({ everyMs: INTERVAL_MS, work: prune, errorMessage: 'pruning failed', log });
 }

@@ -3,24 +3,24 @@
 import type { Log } from '../platform/log.ts';
 import { StoreUnavailable } from '../storage/errors.ts';
 
-interface RegularWork {
+interface PeriodicTask {
   readonly everyMs: number;
   /** Should return promptly once the signal is aborted. */
   readonly work: (signal: AbortSignal) => Promise<void>;
   /** Logged when the task throws. StoreUnavailable is not logged, because the next run retries. */
-  readonly fault: string;
+  readonly errorMessage: string;
   readonly log: Log;
 }
 
 /** Starts the task. Runs never overlap. @returns a stop function that waits for the current run */
-export function startRegularWork({ everyMs, work, fault, log }: RegularWork): () => Promise<void> {
+export function startPeriodicTask({ everyMs, work, errorMessage, log }: PeriodicTask): () => Promise<void> {
   const stopping = new AbortController();
   let running: Promise<void> | undefined;
   const run = async () => {
     try {
       await work(stopping.signal);
     } catch (error) {
-      if (!(error instanceof StoreUnavailable)) log.error({ err: error }, fault);
+      if (!(error instanceof StoreUnavailable)) log.error({ err: error }, errorMessage);
     } finally {
       running = undefined;
     }

@@ -5,15 +5,15 @@ type RunSerially = <Result>(key: string, work: () => Promise<Result>) => Promise
 
 export function createSerialRunner(): RunSerially {
   /** For each key, a promise that resolves when its last task settles. */
-  const ends = new Map<string, Promise<void>>();
+  const tails = new Map<string, Promise<void>>();
   return (key, work) => {
-    const done = (ends.get(key) ?? Promise.resolve()).then(work);
-    const end = done.then(
+    const done = (tails.get(key) ?? Promise.resolve()).then(work);
+    const tail = done.then(
       () => undefined,
       () => undefined,
     );
-    ends.set(key, end);
-    void end.then(() => ends.get(key) === end && ends.delete(key));
+    tails.set(key, tail);
+    void tail.then(() => tails.get(key) === tail && tails.delete(key));
     return done;
   };
 }

@@ -5,7 +5,7 @@
 
 import type { FastifyError, FastifyInstance, FastifyReply } from 'fastify';
 import { logConnectionFailures } from '../platform/connection-log.ts';
-import { figures } from '../platform/figures.ts';
+import { processMetrics } from '../platform/figures.ts';
 import { createHttpServer, type HttpServerOptions, registerProbes } from '../platform/http-server.ts';
 import type { Log } from '../platform/log.ts';
 import type { PairSecrets } from '../platform/secrets.ts';
@@ -64,27 +64,27 @@ export function createDbwriterServer(options: DbwriterServerOptions): FastifyIns
     now,
   });
   registerProbes(app, { version: readReleaseVersion(), heartbeat: ping });
-  answerErrors(app, log);
+  registerErrorHandlers(app, log);
   logConnectionFailures(app, log);
-  const refuse = (reply: FastifyReply, statusCode: number, body: { error: string; faults?: string[] }) => {
+  const reject = (reply: FastifyReply, statusCode: number, body: { error: string; faults?: string[] }) => {
     log.warn({ statusCode, reason: [body.error, ...(body.faults ?? [])].join('; ') }, 'refused a call');
     return reply.code(statusCode).send(body);
   };
 
   let writes = 0;
-  figures.gauge('commands.inFlight', () => writes);
+  processMetrics.gauge('commands.inFlight', () => writes);
   app.post<{ Params: { name: string } }>('/v1/commands/:name', async (request, reply) => {
     const caller = callers[verifier.verify(request)];
     const { name } = request.params;
-    const described = caller !== undefined && Object.hasOwn(caller.table, name) ? caller.table[name] : undefined;
+    const definition = caller !== undefined && Object.hasOwn(caller.table, name) ? caller.table[name] : undefined;
     const command = caller?.commands[name];
-    if (described === undefined || command === undefined) return refuse(reply, 404, { error: 'unknown command' });
+    if (definition === undefined || command === undefined) return reject(reply, 404, { error: 'unknown command' });
     if (writes >= writesMax)
-      return refuse(reply.header('retry-after', RETRY_AFTER_SECONDS), 503, { error: 'too many writes' });
-    const input = described.input.safeParse(request.body);
+      return reject(reply.header('retry-after', RETRY_AFTER_SECONDS), 503, { error: 'too many writes' });
+    const input = definition.input.safeParse(request.body);
     if (!input.success) {
-      const faults = input.error.issues.map(({ path, code }) => `${path.join('.') || 'body'}: ${code}`);
-      return refuse(reply, 400, { error: 'wrong input', faults });
+      const errors = input.error.issues.map(({ path, code }) => `${path.join('.') || 'body'}: ${code}`);
+      return reject(reply, 400, { error: 'wrong input', faults: errors });
     }
     writes += 1;
     const startedAt = now();
@@ -92,7 +92,7 @@ export function createDbwriterServer(options: DbwriterServerOptions): FastifyIns
       const audit = auditFieldsOf(input.data as object, hashKey);
       const outcome = await withAudit(audit, () => command(input.data as never));
       const ms = now() - startedAt;
-      figures.measure(`commands.${name}`, ms);
+      processMetrics.measure(`commands.${name}`, ms);
       log.info({ command: name, outcome: outcome.outcome, ms, ...audit }, 'command');
       return outcome;
     } finally {
@@ -102,7 +102,7 @@ export function createDbwriterServer(options: DbwriterServerOptions): FastifyIns
   return app;
 }
 
-function answerErrors(app: FastifyInstance, log: Log): void {
+function registerErrorHandlers(app: FastifyInstance, log: Log): void {
   app.setNotFoundHandler((_request, reply) => reply.code(404).send({ error: 'no such route' }));
   app.setErrorHandler((error: FastifyError, _request, reply) => {
     if (error instanceof StoreUnavailable) {

@@ -9,7 +9,7 @@ import type { StorageClient } from '../syncstorage/client.ts';
 const CONNECTIONS_MAX = 4;
 const CALLS_MAX = 32;
 /** Shorter than the webheads' timeout for dbwriter calls. */
-const CALL_MS_MAX = 1500;
+const CALL_TIMEOUT_MS = 1500;
 
 export interface StorageConnection {
   client(): Promise<StorageClient>;
@@ -29,7 +29,7 @@ export function openStorageClient({
     const secrets = await readPairSecrets(secret);
     const { createServiceCaller } = await import('../platform/service-call/caller.ts');
     const { createStorageClient } = await import('../syncstorage/client.ts');
-    const limits = { connectionsMax: CONNECTIONS_MAX, callsMax: CALLS_MAX, timeoutMs: CALL_MS_MAX };
+    const limits = { connectionsMax: CONNECTIONS_MAX, callsMax: CALLS_MAX, timeoutMs: CALL_TIMEOUT_MS };
     const caller = createServiceCaller({ url, secrets, ...limits });
     return { client: createStorageClient(caller), caller };
   };

@@ -14,12 +14,12 @@ export class KeysignerUnavailable extends Error {
 
 /** Cache lifetimes of the public keys: in normal operation, and during a keysigner outage. */
 const KEYS_FRESH_MS = 10_000;
-const KEYS_STALE_MS_MAX = 86_400_000;
+const MAX_STALE_MS = 86_400_000;
 /** The retry and logging interval during an outage. Between retries, cached keys are returned immediately. */
-const ASK_AGAIN_MS = 2000;
+const RETRY_INTERVAL_MS = 2000;
 
 const publishedKey = z.object({ kid: z.string(), n: z.string(), e: z.string() });
-const keysAnswer = z.object({
+const keysResponse = z.object({
   keys: z.tuple([publishedKey], publishedKey),
   // During a rollout, a keysigner from the previous release may respond without token keys.
   tokenKeys: z.array(publishedKey).default([]),
@@ -77,8 +77,8 @@ export function createKeysignerClient({
   now: () => number;
   log: Log;
 }): KeysignerClient {
-  let known: { published: PublishedKeys; learntAt: number } | undefined;
-  let asking: Promise<PublishedKeys> | undefined;
+  let cached: { published: PublishedKeys; learntAt: number } | undefined;
+  let pendingFetch: Promise<PublishedKeys> | undefined;
   let failedAt = Number.NEGATIVE_INFINITY;
 
   const callForCertificate = createSignatureCaller({
@@ -94,18 +94,18 @@ export function createKeysignerClient({
     requestsMax: signaturesMax,
   });
 
-  const askKeys = async (): Promise<PublishedKeys> => {
-    const { body } = await unlessGone(caller.get('/v1/keys'));
-    const parsed = keysAnswer.safeParse(body);
+  const fetchKeys = async (): Promise<PublishedKeys> => {
+    const { body } = await mapUnavailable(caller.get('/v1/keys'));
+    const parsed = keysResponse.safeParse(body);
     if (!parsed.success) throw new KeysignerUnavailable('the keysigner returned no keys');
-    known = { published: parsed.data, learntAt: now() };
+    cached = { published: parsed.data, learntAt: now() };
     return parsed.data;
   };
 
   return {
     signCertificate: async (request, options) => {
       const startedAt = performance.now();
-      const { statusCode, body } = await unlessGone(callForCertificate(request, options));
+      const { statusCode, body } = await mapUnavailable(callForCertificate(request, options));
       if (statusCode === 200 && hasText(body, 'cert')) {
         const { cert } = body;
         if (!('insideMs' in body) || typeof body.insideMs !== 'number') return { outcome: 'signed', cert };
@@ -117,36 +117,37 @@ export function createKeysignerClient({
       throw new KeysignerUnavailable(`the keysigner returned status ${statusCode}`);
     },
     signAccessToken: async (request) => {
-      const { statusCode, body } = await unlessGone(callForAccessToken(request));
+      const { statusCode, body } = await mapUnavailable(callForAccessToken(request));
       if (statusCode === 200 && hasText(body, 'accessToken'))
         return { outcome: 'signed', accessToken: body.accessToken };
       if (statusCode === 429) return { outcome: 'too-many-requests', retryAfterSeconds: retryAfterOf(body) };
       throw new KeysignerUnavailable(`the keysigner returned status ${statusCode}`);
     },
     ping: async () => {
-      await askKeys();
+      await fetchKeys();
     },
     publishedKeys: async () => {
-      const age = () => (known === undefined ? Number.POSITIVE_INFINITY : now() - known.learntAt);
-      if (known !== undefined && age() < KEYS_FRESH_MS) return known.published;
-      if (known !== undefined && age() <= KEYS_STALE_MS_MAX && now() - failedAt < ASK_AGAIN_MS) return known.published;
-      asking ??= askKeys()
+      const age = () => (cached === undefined ? Number.POSITIVE_INFINITY : now() - cached.learntAt);
+      if (cached !== undefined && age() < KEYS_FRESH_MS) return cached.published;
+      if (cached !== undefined && age() <= MAX_STALE_MS && now() - failedAt < RETRY_INTERVAL_MS)
+        return cached.published;
+      pendingFetch ??= fetchKeys()
         .catch((error: unknown) => {
           failedAt = now();
-          if (known === undefined || age() > KEYS_STALE_MS_MAX) throw error;
-          log.warn({ err: error, learntAt: known.learntAt }, 'no keysigner responded: publishing the cached keys');
-          return known.published;
+          if (cached === undefined || age() > MAX_STALE_MS) throw error;
+          log.warn({ err: error, learntAt: cached.learntAt }, 'no keysigner responded: publishing the cached keys');
+          return cached.published;
         })
         .finally(() => {
-          asking = undefined;
+          pendingFetch = undefined;
         });
-      return asking;
+      return pendingFetch;
     },
   };
 }
 
-async function unlessGone<Answer>(asked: Promise<Answer>): Promise<Answer> {
-  return asked.catch((cause: unknown) => {
+async function mapUnavailable<Result>(call: Promise<Result>): Promise<Result> {
+  return call.catch((cause: unknown) => {
     if (cause instanceof NeighbourUnavailable) throw new KeysignerUnavailable('no keysigner responded', { cause });
     throw cause;
   });

@@ -3,10 +3,10 @@
 import * as z from 'zod';
 import {
   checkTlsFiles,
+  createIssueReporter,
   type Environment,
   httpUrl,
   integerFrom,
-  needOf,
   oneOf,
   readConfig,
   regionName,
@@ -66,7 +66,7 @@ export const KEYSIGNER_SETTINGS = z
   })
   .check((payload) => {
     const { value } = payload;
-    const need = needOf(payload);
+    const need = createIssueReporter(payload);
     if (value.KEYSIGNER_BACKEND === 'memory') {
       if (value.KEYSIGNER_KEY_SET_SECRET === undefined)
         need('KEYSIGNER_KEY_SET_SECRET', 'is required by the memory backend');

@@ -19,7 +19,7 @@ export const MODULUS_BITS = 2048;
 const KID_BYTES = 4;
 
 const pem = z.string().max(8192).startsWith('-----BEGIN ');
-const keyOfSet = z.strictObject({
+const keySetEntry = z.strictObject({
   kid: z.string().regex(/^[a-z0-9-]{1,64}$/),
   state: z.enum(['next', 'current', 'previous']),
   /** When the key entered its current state, in ms. */
@@ -31,7 +31,7 @@ const keyOfSet = z.strictObject({
 
 /** The JSON schema of a key set secret. */
 export const keySetSchema = z
-  .strictObject({ keys: z.array(keyOfSet).min(1).max(8) })
+  .strictObject({ keys: z.array(keySetEntry).min(1).max(8) })
   .refine(({ keys }) => keys.filter(({ state }) => state === 'current').length === 1, {
     path: ['keys'],
     error: 'exactly one current key',
@@ -49,7 +49,7 @@ export const keySetSchema = z
     error: 'a unique kid for each key',
   });
 export type KeySet = z.infer<typeof keySetSchema>;
-export type KeyOfSet = KeySet['keys'][number];
+export type KeySetEntry = KeySet['keys'][number];
 
 /** A rotation step is not allowed yet. The message gives the reason and the earliest allowed time. */
 export class RotationRefused extends Error {
@@ -78,7 +78,7 @@ export function promoteNextKey({ keys }: KeySet, now: number): KeySet {
   const allowedAt = next.since + PUBLISHED_BEFORE_SIGNING_MS;
   if (now < allowedAt)
     throw new RotationRefused(`key ${next.kid} may sign from ${new Date(allowedAt).toISOString()} on`);
-  const promoted = keys.map((key): KeyOfSet => {
+  const promoted = keys.map((key): KeySetEntry => {
     if (key.state === 'next') return { ...key, state: 'current', since: now };
     if (key.state === 'previous') return key;
     const { privateKeyPem: _dropped, ...published } = key;
@@ -94,7 +94,7 @@ export function retirePreviousKeys({ keys }: KeySet, now: number): KeySet {
   return { keys: kept };
 }
 
-async function createKey(state: 'current' | 'next', now: number): Promise<KeyOfSet> {
+async function createKey(state: 'current' | 'next', now: number): Promise<KeySetEntry> {
   const { publicKey, privateKey } = await promisify(generateKeyPair)('rsa', {
     modulusLength: MODULUS_BITS,
     publicKeyEncoding: { type: 'spki', format: 'pem' },

@@ -7,17 +7,17 @@ import type { FastifyError, FastifyInstance, FastifyReply } from 'fastify';
 import { logConnectionFailures } from '../platform/connection-log.ts';
 import { createHttpServer, type HttpServerOptions, registerProbes } from '../platform/http-server.ts';
 import type { Log } from '../platform/log.ts';
-import { joinedRequestIds, withRequestId } from '../platform/request-id.ts';
+import { batchedRequestIds, withRequestId } from '../platform/request-id.ts';
 import type { PairSecrets } from '../platform/secrets.ts';
 import { createServiceCallVerifier } from '../platform/service-call/verifier.ts';
 import { readReleaseVersion } from '../platform/version.ts';
-import { GROUP_LENGTH_MAX, GROUP_PATH, signatureGroup, TIMING_QUERY } from './signature-group.ts';
+import { batchRequest, MAX_SIGNATURE_BATCH, SIGNATURE_BATCH_PATH, TIMING_QUERY } from './signature-group.ts';
 import {
+  badRequest,
   createSigners,
-  faultsOf,
+  formatIssues,
   RETRY_AFTER_SECONDS,
-  refusal,
-  type SignatureAnswer,
+  type SignatureResponse,
   type SignerOptions,
 } from './signer.ts';
 import { SigningUnavailable } from './signing-keys.ts';
@@ -38,7 +38,7 @@ export function createKeysignerServer(options: KeysignerServerOptions): FastifyI
   const verifier = createServiceCallVerifier(app, { url, callers: { webhead: webheadSecrets }, now });
   registerProbes(app, { version: readReleaseVersion(), heartbeat: async () => void keys.published() });
   app.setNotFoundHandler((_request, reply) => reply.code(404).send(NO_SUCH_ROUTE.body));
-  app.setErrorHandler((error: FastifyError, _request, reply) => send(reply, answerOfError(error, log)));
+  app.setErrorHandler((error: FastifyError, _request, reply) => send(reply, errorResponse(error, log)));
   logConnectionFailures(app, log);
 
   app.get('/v1/keys', async (request) => {
@@ -47,24 +47,24 @@ export function createKeysignerServer(options: KeysignerServerOptions): FastifyI
   });
 
   const signers = createSigners(options);
-  for (const [path, answer] of signers)
+  for (const [path, handle] of signers)
     app.post(path, async (request, reply) => {
-      const signed = await answer(verifier.verify(request), request.body);
+      const signed = await handle(verifier.verify(request), request.body);
       if (!request.url.endsWith(TIMING_QUERY)) return send(reply, signed);
       return send(reply, { ...signed, body: { ...signed.body, insideMs: reply.elapsedTime } });
     });
 
-  app.post(GROUP_PATH, { bodyLimit: GROUP_LENGTH_MAX * BODY_BYTES_MAX }, async (request, reply) => {
+  app.post(SIGNATURE_BATCH_PATH, { bodyLimit: MAX_SIGNATURE_BATCH * BODY_BYTES_MAX }, async (request, reply) => {
     const caller = verifier.verify(request);
-    const group = signatureGroup.safeParse(request.body);
-    if (!group.success) return send(reply, refusal('wrong request', faultsOf(group.error)));
-    const requestIds = joinedRequestIds(request);
+    const group = batchRequest.safeParse(request.body);
+    if (!group.success) return send(reply, badRequest('wrong request', formatIssues(group.error)));
+    const requestIds = batchedRequestIds(request);
     const signing = group.data.requests.map(({ path, body }, index) =>
       withRequestId(requestIds[index], async () => {
         try {
           return (await signers.get(path)?.(caller, body)) ?? NO_SUCH_ROUTE;
         } catch (error) {
-          return answerOfError(error as FastifyError, log);
+          return errorResponse(error as FastifyError, log);
         }
       }),
     );
@@ -77,15 +77,15 @@ export function createKeysignerServer(options: KeysignerServerOptions): FastifyI
   return app;
 }
 
-const NO_SUCH_ROUTE: SignatureAnswer = { statusCode: 404, body: { error: 'no such route' } };
+const NO_SUCH_ROUTE: SignatureResponse = { statusCode: 404, body: { error: 'no such route' } };
 
-function send(reply: FastifyReply, { statusCode, body, retryAfter }: SignatureAnswer): FastifyReply {
+function send(reply: FastifyReply, { statusCode, body, retryAfter }: SignatureResponse): FastifyReply {
   if (retryAfter !== undefined) reply.header('retry-after', retryAfter);
   return reply.code(statusCode).send(body);
 }
 
 /** Logs an error and converts it to a response. */
-function answerOfError(error: FastifyError, log: Log): SignatureAnswer {
+function errorResponse(error: FastifyError, log: Log): SignatureResponse {
   if (error instanceof SigningUnavailable || error.name === 'AskTimedOut') {
     log.warn({ err: error }, 'signing is unavailable');
     return { statusCode: 503, body: { error: 'signing unavailable' }, retryAfter: RETRY_AFTER_SECONDS };

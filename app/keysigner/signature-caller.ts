@@ -4,23 +4,29 @@
  */
 
 import { currentRequestId } from '../platform/request-id.ts';
-import { NeighbourUnavailable, type ServiceAnswer, type ServiceCaller } from '../platform/service-call/caller.ts';
-import { GROUP_LENGTH_MAX, GROUP_PATH, groupAnswer, type SignaturePath, TIMING_QUERY } from './signature-group.ts';
+import { NeighbourUnavailable, type ServiceCaller, type ServiceResponse } from '../platform/service-call/caller.ts';
+import {
+  batchResponse,
+  MAX_SIGNATURE_BATCH,
+  SIGNATURE_BATCH_PATH,
+  type SignaturePath,
+  TIMING_QUERY,
+} from './signature-group.ts';
 
 /**
  * The longest that a batch waits for in-flight calls. A full batch is sent immediately. A hung keysigner therefore
  * cannot stall other requests, and higher load produces more concurrent batches for the load balancer to distribute.
  */
-const GATHER_MS_MAX = 10;
+const BATCH_WINDOW_MS = 10;
 /** How long batching is disabled after a response from an older keysigner that does not support it. */
-const ONE_BY_ONE_MS = 10_000;
+const BATCHING_DISABLED_MS = 10_000;
 
-interface Group {
+interface Batch {
   readonly requests: { readonly path: SignaturePath; readonly body: unknown }[];
   /** The client request ids, in the same order. Empty for background work. */
   readonly requestIds: string[];
   /** The responses in request order, or undefined if the requests must be sent individually. */
-  readonly answers: Promise<readonly ServiceAnswer[] | undefined>;
+  readonly answers: Promise<readonly ServiceResponse[] | undefined>;
   send(): void;
 }
 
@@ -44,50 +50,50 @@ export function createSignatureCaller({
    * anyway.
    */
   requestsMax: number;
-}): (body: unknown, options?: { readonly isTimed: boolean }) => Promise<ServiceAnswer> {
+}): (body: unknown, options?: { readonly isTimed: boolean }) => Promise<ServiceResponse> {
   let requests = 0;
-  let callsUnderWay = 0;
-  let gathering: Group | undefined;
-  let oneByOneUntil = Number.NEGATIVE_INFINITY;
+  let callsInFlight = 0;
+  let pendingBatch: Batch | undefined;
+  let batchingDisabledUntil = Number.NEGATIVE_INFINITY;
 
-  const call: ServiceCaller['call'] = async (...asked) => {
-    callsUnderWay += 1;
+  const call: ServiceCaller['call'] = async (...args) => {
+    callsInFlight += 1;
     try {
-      return await caller.call(...asked);
+      return await caller.call(...args);
     } finally {
-      callsUnderWay -= 1;
-      if (callsUnderWay === 0) gathering?.send();
+      callsInFlight -= 1;
+      if (callsInFlight === 0) pendingBatch?.send();
     }
   };
 
-  const callTogether = async ({ requests: group, requestIds }: Group): Group['answers'] => {
+  const sendBatch = async ({ requests: group, requestIds }: Batch): Batch['answers'] => {
     if (group.length === 1) return undefined;
     const options = { returnsFailures: true, requestId: requestIds.join() };
-    const { statusCode, body } = await call(GROUP_PATH, { requests: group }, options);
+    const { statusCode, body } = await call(SIGNATURE_BATCH_PATH, { requests: group }, options);
     // An older keysigner has no batch route, and may reject the body as too large before routing.
     if (statusCode === 404 || statusCode === 413) {
-      oneByOneUntil = now() + ONE_BY_ONE_MS;
+      batchingDisabledUntil = now() + BATCHING_DISABLED_MS;
       return undefined;
     }
-    const parsed = groupAnswer.safeParse(body);
+    const parsed = batchResponse.safeParse(body);
     if (parsed.data?.answers.length !== group.length)
       throw new NeighbourUnavailable(
-        `${GROUP_PATH} returned status ${statusCode} without a response for each of ${group.length} requests`,
+        `${SIGNATURE_BATCH_PATH} returned status ${statusCode} without a response for each of ${group.length} requests`,
       );
     return parsed.data.answers;
   };
 
-  const openGroup = (): Group => {
-    const { promise: answers, resolve } = Promise.withResolvers<readonly ServiceAnswer[] | undefined>();
+  const startBatch = (): Batch => {
+    const { promise: answers, resolve } = Promise.withResolvers<readonly ServiceResponse[] | undefined>();
     const send = () => {
-      if (gathering !== group) return;
-      gathering = undefined;
-      resolve(callTogether(group));
+      if (pendingBatch !== group) return;
+      pendingBatch = undefined;
+      resolve(sendBatch(group));
     };
-    const group: Group = { requests: [], requestIds: [], answers, send };
+    const group: Batch = { requests: [], requestIds: [], answers, send };
     // With no calls in flight, batch only the requests from this event loop iteration.
-    if (callsUnderWay === 0) setImmediate(send);
-    else setTimeout(send, GATHER_MS_MAX);
+    if (callsInFlight === 0) setImmediate(send);
+    else setTimeout(send, BATCH_WINDOW_MS);
     return group;
   };
 
@@ -97,12 +103,12 @@ export function createSignatureCaller({
     requests += 1;
     try {
       if (options?.isTimed === true) return await call(path + TIMING_QUERY, body);
-      if (now() < oneByOneUntil) return await call(path, body);
-      gathering ??= openGroup();
-      const { requests: group, requestIds, answers, send } = gathering;
+      if (now() < batchingDisabledUntil) return await call(path, body);
+      pendingBatch ??= startBatch();
+      const { requests: group, requestIds, answers, send } = pendingBatch;
       const index = group.push({ path, body }) - 1;
       requestIds.push(currentRequestId() ?? '');
-      if (group.length === GROUP_LENGTH_MAX) send();
+      if (group.length === MAX_SIGNATURE_BATCH) send();
       return (await answers)?.[index] ?? (await call(path, body));
     } finally {
       requests -= 1;

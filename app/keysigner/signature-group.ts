@@ -10,24 +10,24 @@ export type SignaturePath = '/v1/certificates' | '/v1/access-tokens';
  */
 export const TIMING_QUERY = '?timing=hop';
 
-export const GROUP_PATH = '/v1/signatures';
+export const SIGNATURE_BATCH_PATH = '/v1/signatures';
 
 /**
  * Eight requests share the cost of one HTTP call. A single-core keysigner signs them in about 10 ms and responds only
  * when all are done.
  * Keysigners reject larger batches, so raise the server's limit one release before clients send more.
  */
-export const GROUP_LENGTH_MAX = 8;
+export const MAX_SIGNATURE_BATCH = 8;
 
 /** The batch request body. Each entry is validated separately, so an invalid one does not fail the others. */
-export const signatureGroup = z.strictObject({
+export const batchRequest = z.strictObject({
   requests: z
     .array(z.strictObject({ path: z.string(), body: z.unknown() }))
     .min(1)
-    .max(GROUP_LENGTH_MAX),
+    .max(MAX_SIGNATURE_BATCH),
 });
 
 /** The batch response: a status and body per request, in order. If any status is 5xx, the batch's status is too. */
-export const groupAnswer = z.object({
+export const batchResponse = z.object({
   answers: z.array(z.object({ statusCode: z.int(), body: z.unknown() })),
 });

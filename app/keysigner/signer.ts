@@ -3,7 +3,7 @@
 import { hash, randomBytes } from 'node:crypto';
 import * as z from 'zod';
 import { certificatePayload, certificateSigningInput } from '../browserid/certificate.ts';
-import { clientPublicKey, missingKeyMember } from '../browserid/public-key.ts';
+import { clientPublicKey, missingKeyField } from '../browserid/public-key.ts';
 import { ACCESS_TOKEN_SECONDS_MAX, accessTokenSigningInput } from '../oauth/access-token.ts';
 import type { Log } from '../platform/log.ts';
 import type { LogFields } from '../platform/log-fields.ts';
@@ -14,7 +14,7 @@ import type { SigningKeys } from './signing-keys.ts';
 export const RETRY_AFTER_SECONDS = 5;
 const TOKEN_ID_BYTES = 16;
 /** More than any clock skew. A certificate with a future timestamp would lock the user out until that time. */
-const AHEAD_MS_MAX = 86_400_000;
+const MAX_FUTURE_MS = 86_400_000;
 
 const hexId = (characters: number) => z.string().regex(new RegExp(`^[0-9a-f]{${characters}}$`));
 
@@ -65,7 +65,7 @@ export interface SignerOptions {
 }
 
 /** The response to one signing request, whether single or batched. */
-export interface SignatureAnswer {
+export interface SignatureResponse {
   readonly statusCode: number;
   readonly body: Readonly<Record<string, unknown>>;
   /** Seconds until the caller may retry. */
@@ -73,78 +73,78 @@ export interface SignatureAnswer {
 }
 
 /** @param body the unvalidated request body. @throws SigningUnavailable */
-export type AnswerSignature = (caller: string, body: unknown) => Promise<SignatureAnswer>;
+export type SignatureHandler = (caller: string, body: unknown) => Promise<SignatureResponse>;
 
 /** Creates the signing handlers, keyed by request path. Certificates and access tokens share the same limits. */
-export function createSigners(options: SignerOptions): ReadonlyMap<string, AnswerSignature> {
+export function createSigners(options: SignerOptions): ReadonlyMap<string, SignatureHandler> {
   const sign = createLimitedSigner(options);
-  const signers: Readonly<Record<SignaturePath, AnswerSignature>> = {
+  const signers: Readonly<Record<SignaturePath, SignatureHandler>> = {
     '/v1/certificates': certificateSigner(options, sign),
     '/v1/access-tokens': accessTokenSigner(options, sign),
   };
   return new Map(Object.entries(signers));
 }
 
-function certificateSigner({ keys, domain, durationMsMax, now }: SignerOptions, sign: LimitedSigner): AnswerSignature {
+function certificateSigner({ keys, domain, durationMsMax, now }: SignerOptions, sign: LimitedSigner): SignatureHandler {
   return async (caller, body) => {
-    const asked = certificateRequest.safeParse(body);
-    if (!asked.success) return refusal('wrong request', faultsOf(asked.error));
-    const ahead = timesAhead(asked.data, now());
-    if (ahead.length > 0) return refusal('wrong request', ahead);
-    const { uid, publicKey, durationMs, generation } = asked.data;
-    const missing = missingKeyMember(publicKey);
-    if (missing !== undefined) return refusal('wrong request', [`publicKey.${missing}: missing`]);
+    const parsed = certificateRequest.safeParse(body);
+    if (!parsed.success) return badRequest('wrong request', formatIssues(parsed.error));
+    const ahead = futureTimestampErrors(parsed.data, now());
+    if (ahead.length > 0) return badRequest('wrong request', ahead);
+    const { uid, publicKey, durationMs, generation } = parsed.data;
+    const missing = missingKeyField(publicKey);
+    if (missing !== undefined) return badRequest('wrong request', [`publicKey.${missing}: missing`]);
     if (durationMs > durationMsMax)
-      return refusal('duration too long', [`durationMs: got ${durationMs}, allowed: up to ${durationMsMax}`]);
+      return badRequest('duration too long', [`durationMs: got ${durationMs}, allowed: up to ${durationMsMax}`]);
     const signed = await sign(keys, {
       caller,
       uid,
-      inputOf: (kid) => certificateSigningInput(kid, certificatePayload({ ...asked.data, domain }, now())),
+      inputOf: (kid) => certificateSigningInput(kid, certificatePayload({ ...parsed.data, domain }, now())),
       record: { audit: 'certificate-signed', durationMs, generation, publicKey: fingerprint(publicKey) },
     });
-    if (signed.outcome !== 'signed') return answerUnsigned(signed);
+    if (signed.outcome !== 'signed') return unsignedResponse(signed);
     return { statusCode: 200, body: { cert: signed.text } };
   };
 }
 
-function accessTokenSigner({ tokenKeys, issuer, now }: SignerOptions, sign: LimitedSigner): AnswerSignature {
+function accessTokenSigner({ tokenKeys, issuer, now }: SignerOptions, sign: LimitedSigner): SignatureHandler {
   return async (caller, body) => {
-    const asked = accessTokenRequest.safeParse(body);
-    if (!asked.success) return refusal('wrong request', faultsOf(asked.error));
-    const ahead = timesAhead(asked.data, now());
-    if (ahead.length > 0) return refusal('wrong request', ahead);
-    const { uid, clientId, scope, lifeSeconds, generation } = asked.data;
+    const parsed = accessTokenRequest.safeParse(body);
+    if (!parsed.success) return badRequest('wrong request', formatIssues(parsed.error));
+    const ahead = futureTimestampErrors(parsed.data, now());
+    if (ahead.length > 0) return badRequest('wrong request', ahead);
+    const { uid, clientId, scope, lifeSeconds, generation } = parsed.data;
     const id = randomBytes(TOKEN_ID_BYTES).toString('hex');
     const signed = await sign(tokenKeys, {
       caller,
       uid,
-      inputOf: (kid) => accessTokenSigningInput({ ...asked.data, issuer }, { kid, id, now: now() }),
+      inputOf: (kid) => accessTokenSigningInput({ ...parsed.data, issuer }, { kid, id, now: now() }),
       record: { audit: 'access-token-signed', clientId, scope, lifeSeconds, generation },
     });
-    if (signed.outcome !== 'signed') return answerUnsigned(signed);
+    if (signed.outcome !== 'signed') return unsignedResponse(signed);
     return { statusCode: 200, body: { accessToken: signed.text } };
   };
 }
 
-export function refusal(error: string, faults: readonly string[]): SignatureAnswer {
+export function badRequest(error: string, faults: readonly string[]): SignatureResponse {
   return { statusCode: 400, body: { error, faults } };
 }
 
 /** Returns an error for each account timestamp that is too far in the future. */
-function timesAhead(asked: { readonly generation: number; readonly keysChangedAt: number }, now: number) {
+function futureTimestampErrors(parsed: { readonly generation: number; readonly keysChangedAt: number }, now: number) {
   const times = ['generation', 'keysChangedAt'] as const;
   return times
-    .filter((name) => asked[name] > now + AHEAD_MS_MAX)
-    .map((name) => `${name}: ${asked[name]} is yet to come`);
+    .filter((name) => parsed[name] > now + MAX_FUTURE_MS)
+    .map((name) => `${name}: ${parsed[name]} is yet to come`);
 }
 
-export function faultsOf({ issues }: z.ZodError): readonly string[] {
+export function formatIssues({ issues }: z.ZodError): readonly string[] {
   return issues.map(({ path, code }) => `${path.join('.') || 'body'}: ${code}`);
 }
 
 type Unsigned = { readonly outcome: 'too-many'; readonly retryAfter: number } | { readonly outcome: 'busy' };
 
-function answerUnsigned(unsigned: Unsigned): SignatureAnswer {
+function unsignedResponse(unsigned: Unsigned): SignatureResponse {
   switch (unsigned.outcome) {
     case 'too-many':
       return { statusCode: 429, body: { retryAfter: unsigned.retryAfter }, retryAfter: unsigned.retryAfter };

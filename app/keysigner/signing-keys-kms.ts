@@ -6,7 +6,7 @@ import type { Log } from '../platform/log.ts';
 import { type SigningKeys, SigningUnavailable } from './signing-keys.ts';
 
 const RETRY_MS = 2000;
-const KMS_MS_MAX = 2000;
+const KMS_TIMEOUT_MS = 2000;
 const ATTEMPTS_MAX = 2;
 /** A key id is a hex prefix of the public key's SHA-256. */
 const KID_CHARACTERS = 16;
@@ -33,52 +33,52 @@ export async function openKmsSigningKeys({
   const { GetPublicKeyCommand, KMSClient, SignCommand } = kms;
   const client = new KMSClient({ region, maxAttempts: ATTEMPTS_MAX });
   const [signingKeyId, ...otherKeyIds] = keyIds;
-  let known: { signingArn: string; published: readonly [PublishedKey, ...PublishedKey[]] } | undefined;
+  let loaded: { signingArn: string; published: readonly [PublishedKey, ...PublishedKey[]] } | undefined;
   let timer: NodeJS.Timeout | undefined;
   let closed = false;
 
-  const learn = async (keyId: string): Promise<KmsKey> => {
+  const fetchKey = async (keyId: string): Promise<KmsKey> => {
     const { PublicKey, KeyId: arn } = await client.send(new GetPublicKeyCommand({ KeyId: keyId }), {
-      abortSignal: AbortSignal.timeout(KMS_MS_MAX),
+      abortSignal: AbortSignal.timeout(KMS_TIMEOUT_MS),
     });
     if (PublicKey === undefined || arn === undefined) throw new SigningUnavailable('KMS returned no public key');
     const kid = createHash('sha256').update(PublicKey).digest('hex').slice(0, KID_CHARACTERS);
     const key = createPublicKey({ key: Buffer.from(PublicKey), format: 'der', type: 'spki' });
     return { arn, published: publishedKey(kid, key) };
   };
-  const learnAll = async () => {
+  const loadKeys = async () => {
     try {
-      const [signing, ...others] = await Promise.all([learn(signingKeyId), ...otherKeyIds.map(learn)]);
+      const [signing, ...others] = await Promise.all([fetchKey(signingKeyId), ...otherKeyIds.map(fetchKey)]);
       // Sign by ARN. An alias can be repointed at any time, and the signing key must match the published key.
-      known = {
+      loaded = {
         signingArn: signing.arn,
         published: [signing.published, ...others.map(({ published }) => published)],
       };
     } catch (error) {
       log.error({ err: error }, 'KMS did not return the public keys');
-      if (!closed) timer = setTimeout(learnAll, RETRY_MS);
+      if (!closed) timer = setTimeout(loadKeys, RETRY_MS);
     }
   };
-  void learnAll();
+  void loadKeys();
 
-  const learnt = () => {
-    if (known === undefined) throw new SigningUnavailable('KMS has not returned the public keys yet');
-    return known;
+  const requireKeys = () => {
+    if (loaded === undefined) throw new SigningUnavailable('KMS has not returned the public keys yet');
+    return loaded;
   };
   return {
-    kid: () => learnt().published[0].kid,
-    published: () => learnt().published,
+    kid: () => requireKeys().published[0].kid,
+    published: () => requireKeys().published,
     sign: async (input) => {
       const Message = createHash('sha256').update(input).digest();
       const request = {
-        KeyId: learnt().signingArn,
+        KeyId: requireKeys().signingArn,
         Message,
         MessageType: 'DIGEST',
         SigningAlgorithm: 'RSASSA_PKCS1_V1_5_SHA_256',
       } as const;
       try {
         const { Signature } = await client.send(new SignCommand(request), {
-          abortSignal: AbortSignal.timeout(KMS_MS_MAX),
+          abortSignal: AbortSignal.timeout(KMS_TIMEOUT_MS),
         });
         if (Signature === undefined) throw new SigningUnavailable('KMS returned no signature');
         return Buffer.from(Signature).toString('base64url');

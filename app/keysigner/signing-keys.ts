@@ -5,7 +5,7 @@ import { availableParallelism } from 'node:os';
 import { promisify } from 'node:util';
 import { type PublishedKey, publishedKey } from '../browserid/support-document.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
-import { type KeyOfSet, type KeySet, keySetSchema, MODULUS_BITS } from './key-set.ts';
+import { type KeySet, type KeySetEntry, keySetSchema, MODULUS_BITS } from './key-set.ts';
 
 /** The backend is temporarily unable to sign. */
 export class SigningUnavailable extends Error {
@@ -39,7 +39,7 @@ export function signingKeysInMemory({ keys }: KeySet): SigningKeys {
   if (current?.privateKeyPem === undefined)
     throw new RangeError('a key set must have a current key with a private key');
   const privateKey = createPrivateKey(current.privateKeyPem);
-  const published = (key: KeyOfSet) => publishedKey(key.kid, readPublicKey(key));
+  const published = (key: KeySetEntry) => publishedKey(key.kid, readPublicKey(key));
   const others = keys.filter((key) => key !== current).map(published);
   const all: readonly [PublishedKey, ...PublishedKey[]] = [published(current), ...others];
   return {
@@ -51,7 +51,7 @@ export function signingKeysInMemory({ keys }: KeySet): SigningKeys {
   };
 }
 
-function readPublicKey({ kid, publicKeyPem, privateKeyPem }: KeyOfSet): KeyObject {
+function readPublicKey({ kid, publicKeyPem, privateKeyPem }: KeySetEntry): KeyObject {
   const key = createPublicKey(publicKeyPem);
   const bits = key.asymmetricKeyDetails?.modulusLength ?? 0;
   if (bits < MODULUS_BITS)

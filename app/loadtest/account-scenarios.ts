@@ -2,7 +2,7 @@
 
 import { verify } from 'node:crypto';
 import { decodeJwt } from 'jose';
-import { describedKey, importVerificationKey } from '../browserid/verification-key.ts';
+import { importVerificationKey, serializedKeySchema } from '../browserid/verification-key.ts';
 import { makeBrowserIdKeyPair } from '../client/browserid.ts';
 import { SYNC_SCOPE } from '../oauth/scopes.ts';
 import { type Account, type Accounts, randomAuthPW } from './accounts.ts';
@@ -16,7 +16,7 @@ export async function createAccountScenarios(accounts: Accounts, prepare: Timed)
   const { client, draw, signUp, fetchKb, readCode } = accounts;
   const { publicKey } = await makeBrowserIdKeyPair();
   const document = await prepare('support document', () => client.supportDocument());
-  const issuer = importVerificationKey(describedKey.parse(document['public-key']));
+  const issuer = importVerificationKey(serializedKeySchema.parse(document['public-key']));
   check(issuer !== undefined, 'the support document has no usable key');
 
   return {

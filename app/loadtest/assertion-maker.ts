@@ -3,7 +3,7 @@
 import { createHash, type KeyObject, randomBytes, sign } from 'node:crypto';
 import * as z from 'zod';
 import { type DsaGroup, dsaPrivateKey } from '../browserid/dsa-key.ts';
-import type { BrowserIdAlgorithm, DescribedKey } from '../browserid/verification-key.ts';
+import type { BrowserIdAlgorithm, SerializedKey } from '../browserid/verification-key.ts';
 
 /** The DSA group that browsers use for their keys: 1024-bit p, 160-bit q. */
 const GROUP_HEX = {
@@ -23,7 +23,7 @@ export const LOADTEST_HOST = 'loadtest.local';
 /** A key pair that signs and verifies assertions. */
 export interface AssertionKey {
   readonly algorithm: BrowserIdAlgorithm;
-  readonly publicKey: DescribedKey;
+  readonly publicKey: SerializedKey;
   readonly privateKey: KeyObject;
 }
 
@@ -31,7 +31,7 @@ export interface AssertionKey {
 export const privateKeySchema = z.strictObject({ x: z.string().regex(/^(?:[0-9a-f]{2}){1,20}$/) });
 
 /** Generates a DSA private key in hex. It is one byte shorter than q, so it is always less than q. */
-export function createPrivateHalf(): string {
+export function generateDsaPrivateKeyHex(): string {
   return randomBytes(GROUP.q.length - 1).toString('hex');
 }
 
@@ -39,8 +39,8 @@ export function createPrivateHalf(): string {
  * Creates a DSA key pair.
  * @param x the private key in hex, less than q. Random by default.
  */
-export function createAssertionKey(x: string = createPrivateHalf()): AssertionKey {
-  const y = power(BigInt(`0x${GROUP_HEX.g}`), BigInt(`0x${x}`), BigInt(`0x${GROUP_HEX.p}`)).toString(16);
+export function createAssertionKey(x: string = generateDsaPrivateKeyHex()): AssertionKey {
+  const y = modPow(BigInt(`0x${GROUP_HEX.g}`), BigInt(`0x${x}`), BigInt(`0x${GROUP_HEX.p}`)).toString(16);
   return {
     algorithm: 'DS128',
     publicKey: { algorithm: 'DS', ...GROUP_HEX, y },
@@ -84,7 +84,7 @@ export function signClaims(claims: unknown, { algorithm, privateKey: key }: Asse
   return `${text}.${sign(hash, Buffer.from(text), { key, dsaEncoding: 'ieee-p1363' }).toString('base64url')}`;
 }
 
-function power(base: bigint, exponent: bigint, modulus: bigint): bigint {
+function modPow(base: bigint, exponent: bigint, modulus: bigint): bigint {
   let result = 1n;
   let square = base % modulus;
   for (let left = exponent; left > 0n; left >>= 1n) {

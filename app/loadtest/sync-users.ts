@@ -7,7 +7,7 @@ import type { Flaw } from './flaws.ts';
 /** A reserved name, so fetching the issuer's key always fails. @see RFC 6761, 6.4 */
 const UNREACHABLE_HOST = 'nobody.invalid';
 
-interface AskedAssertion {
+interface AssertionRequest {
   /** The number of a returning user. Omit it for a new user. */
   readonly user?: number | undefined;
   readonly flaw?: Flaw | undefined;
@@ -20,15 +20,15 @@ interface AskedAssertion {
  * @param issuerKey the load generators' key, which the token servers under test trust.
  * @param audience the origin of the token servers.
  */
-export function createSyncUsers(issuerKey: AssertionKey, audience: string): (asked: AskedAssertion) => string {
-  const [userKey, strangersKey] = [createAssertionKey(), createAssertionKey()];
+export function createSyncUsers(issuerKey: AssertionKey, audience: string): (request: AssertionRequest) => string {
+  const [userKey, untrustedKey] = [createAssertionKey(), createAssertionKey()];
   return ({ user, flaw, expiresAt }) => {
     const issuer = flaw === 'unreachable' ? UNREACHABLE_HOST : LOADTEST_HOST;
     const assertion = makeAssertion({
       userKey,
       issuer,
       audience,
-      issuerKey: flaw === 'forged' ? strangersKey : issuerKey,
+      issuerKey: flaw === 'forged' ? untrustedKey : issuerKey,
       email: `${user === undefined ? randomUUID() : `user${user}`}@${issuer}`,
       expiresAt: flaw === 'expired' ? 0 : expiresAt,
     });

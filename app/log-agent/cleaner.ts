@@ -7,7 +7,7 @@ import type { LogFolders } from './folders.ts';
 import { readSegments, type Segment } from './segments.ts';
 
 /** Sent segments are retained so that operators can read them on the instance while OpenSearch is down. */
-const SENT_KEPT_MS = 86_400_000;
+const SENT_RETENTION_MS = 86_400_000;
 /** Limit for all services together: one hour at 1,000 lines per second and 500 bytes per line. */
 const BYTES_MAX = 2 * 2 ** 30;
 /** A crash-looping service creates about 14,000 segments a day. */
@@ -18,7 +18,7 @@ const SEGMENTS_MAX = 1000;
  */
 const UNSENT_SEGMENTS_MAX = 7500;
 /** Minimum fraction of the disk to keep free. A full disk endangers the whole instance. */
-const FREE_PART_MIN = 0.1;
+const MIN_FREE_FRACTION = 0.1;
 const LINE_END = 0x0a;
 
 export interface Disk {
@@ -26,7 +26,7 @@ export interface Disk {
   readonly freeBytes: number;
 }
 
-interface CleanerParts {
+interface CleanerDeps {
   readonly folders: LogFolders;
   readonly log: Log;
   readonly now: () => number;
@@ -46,10 +46,10 @@ export function segmentsToDelete(
 ): readonly Segment[] {
   const closed = segments.filter(({ inUse }) => !inUse);
   const [sent, unsent] = [closed.filter(isSent), closed.filter((segment) => !isSent(segment))];
-  const old = sent.filter(({ writtenAt }) => now - writtenAt > SENT_KEPT_MS);
+  const old = sent.filter(({ writtenAt }) => now - writtenAt > SENT_RETENTION_MS);
 
   const chosen = [...old];
-  let surplus = Math.max(sizeOf(segments) - BYTES_MAX, disk.bytes * FREE_PART_MIN - disk.freeBytes) - sizeOf(old);
+  let surplus = Math.max(sizeOf(segments) - BYTES_MAX, disk.bytes * MIN_FREE_FRACTION - disk.freeBytes) - sizeOf(old);
   for (const segment of [...sent.slice(old.length), ...unsent]) {
     const countMax = isSent(segment) ? SEGMENTS_MAX : UNSENT_SEGMENTS_MAX;
     if (surplus <= 0 && segments.length - chosen.length <= countMax) break;
@@ -60,9 +60,9 @@ export function segmentsToDelete(
 }
 
 /** Deletes expired and excess segments, and logs the number of unsent lines that were lost. */
-export async function cleanLogs({ folders, log, now, hasAgent, disk }: CleanerParts): Promise<void> {
+export async function cleanLogs({ folders, log, now, hasAgent, disk }: CleanerDeps): Promise<void> {
   const segments = await readSegments(folders);
-  const chosen = segmentsToDelete(segments, { disk: disk ?? (await diskOf(folders.segments)), now: now() });
+  const chosen = segmentsToDelete(segments, { disk: disk ?? (await readDiskUsage(folders.segments)), now: now() });
   let lostLines = 0;
   for (const segment of chosen) {
     if (hasAgent) lostLines += await countUnsentLines(segment);
@@ -90,7 +90,7 @@ function sizeOf(segments: readonly Segment[]): number {
   return segments.reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
-async function diskOf(folder: string): Promise<Disk> {
+async function readDiskUsage(folder: string): Promise<Disk> {
   const { blocks, bavail, bsize } = await statfs(folder);
   return { bytes: blocks * bsize, freeBytes: bavail * bsize };
 }

@@ -5,7 +5,7 @@ import { readFile, rename, writeFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import * as z from 'zod';
 
-const JOURNALCTL_MS_MAX = 30_000;
+const JOURNALCTL_TIMEOUT_MS = 30_000;
 /** Requesting one small field keeps the output short. journalctl always includes the cursor. */
 const SMALL_FIELD = 'PRIORITY';
 
@@ -13,7 +13,7 @@ const SMALL_FIELD = 'PRIORITY';
  * Marks a cursor as already rewound. rsyslogd reads only the first word, and drops the marker when it rewrites the
  * file.
  */
-const SET_BACK = 'set-back';
+const REWOUND_MARKER = 'set-back';
 
 const entry = z.object({ __CURSOR: z.string().regex(/^[\w;=]{1,256}$/) });
 const run = promisify(execFile);
@@ -25,9 +25,9 @@ const run = promisify(execFile);
  * @param folder the journal directory. Defaults to the system journal.
  * @throws if the journal cannot be read.
  */
-export async function setJournalBack(file: string, { lines, folder }: { lines: number; folder?: string }) {
+export async function rewindJournal(file: string, { lines, folder }: { lines: number; folder?: string }) {
   const [cursor = '', mark] = (await readFile(file, 'utf8').catch(() => '')).trim().split(' ');
-  if (cursor === '' || mark === SET_BACK) return;
+  if (cursor === '' || mark === REWOUND_MARKER) return;
   // Read one extra entry: the output starts at the cursor, and rsyslogd resumes after the saved cursor.
   const { stdout } = await run(
     'journalctl',
@@ -36,10 +36,10 @@ export async function setJournalBack(file: string, { lines, folder }: { lines: n
       ...['--quiet', `--cursor=${cursor}`, '--reverse', `--lines=${lines + 1}`],
       ...['--output=json', `--output-fields=${SMALL_FIELD}`],
     ],
-    { timeout: JOURNALCTL_MS_MAX },
+    { timeout: JOURNALCTL_TIMEOUT_MS },
   );
   const last = stdout.trim().split('\n').at(-1) ?? '';
   if (last === '') return;
-  await writeFile(`${file}.new`, `${entry.parse(JSON.parse(last)).__CURSOR} ${SET_BACK}\n`, { mode: 0o600 });
+  await writeFile(`${file}.new`, `${entry.parse(JSON.parse(last)).__CURSOR} ${REWOUND_MARKER}\n`, { mode: 0o600 });
   await rename(`${file}.new`, file);
 }

@@ -5,18 +5,18 @@ import type { LogFolders } from './folders.ts';
 import { readSegments } from './segments.ts';
 
 /** Two seconds less than the stop timeout of the agent's unit. */
-const WAIT_MS_MAX = 18_000;
-const LOOK_EVERY_MS = 250;
+const FLUSH_TIMEOUT_MS = 18_000;
+const POLL_INTERVAL_MS = 250;
 
 /**
  * Waits until all lines written so far have been sent.
  * @returns false on timeout, for example when the routers are down.
  */
-export async function waitUntilSent(folders: LogFolders, { msMax = WAIT_MS_MAX } = {}): Promise<boolean> {
-  const endsAt = performance.now() + msMax;
+export async function waitUntilSent(folders: LogFolders, { msMax = FLUSH_TIMEOUT_MS } = {}): Promise<boolean> {
+  const deadline = performance.now() + msMax;
   let unsent = (await readSegments(folders)).filter(({ sentBytes, bytes }) => sentBytes < bytes);
-  while (unsent.length > 0 && performance.now() < endsAt) {
-    await wait(LOOK_EVERY_MS);
+  while (unsent.length > 0 && performance.now() < deadline) {
+    await wait(POLL_INTERVAL_MS);
     const sent = new Map((await readSegments(folders)).map(({ path, sentBytes }) => [path, sentBytes]));
     // Skip segments that an operator or the cleaner has deleted.
     unsent = unsent.filter(({ path, bytes }) => (sent.get(path) ?? bytes) < bytes);

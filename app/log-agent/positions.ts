@@ -9,7 +9,7 @@ const FILE_PREFIX = 'imfile-state:';
 const CHUNK_BYTES = 65_536;
 const LINE_END = 0x0a;
 
-const note = z.object({
+const stateSchema = z.object({
   filename: z.string(),
   curr_offs: z.int().min(0),
   /** Our marker for a rewound offset. rsyslogd ignores it, and drops it when it rewrites the file. */
@@ -32,10 +32,10 @@ interface Position {
  */
 export async function readPositions(folder: string): Promise<readonly Position[]> {
   const positions = await Promise.all(
-    (await noteFilesOf(folder)).map(async (noteFile) => {
-      const noted = parseNote(await readFile(noteFile, 'utf8').catch(() => ''));
-      if (noted === undefined) return [];
-      const { filename: segment, curr_offs: offset, set_back: isSetBack = false } = noted;
+    (await listStateFiles(folder)).map(async (noteFile) => {
+      const state = parseState(await readFile(noteFile, 'utf8').catch(() => ''));
+      if (state === undefined) return [];
+      const { filename: segment, curr_offs: offset, set_back: isSetBack = false } = state;
       return [{ noteFile, segment, offset, isSetBack }];
     }),
   );
@@ -43,8 +43,8 @@ export async function readPositions(folder: string): Promise<readonly Position[]
 }
 
 /** Returns the newest state file's modification time in ms since the epoch, or 0 if there is none. */
-export async function lastNotedAt(folder: string): Promise<number> {
-  const times = (await noteFilesOf(folder)).map((path) =>
+export async function lastProgressAt(folder: string): Promise<number> {
+  const times = (await listStateFiles(folder)).map((path) =>
     stat(path).then(
       ({ mtimeMs }) => mtimeMs,
       // The file was replaced, or deleted with its segment.
@@ -54,14 +54,14 @@ export async function lastNotedAt(folder: string): Promise<number> {
   return Math.max(0, ...(await Promise.all(times)));
 }
 
-async function noteFilesOf(folder: string): Promise<readonly string[]> {
+async function listStateFiles(folder: string): Promise<readonly string[]> {
   const files = existsSync(folder) ? await readdir(folder) : [];
   return files.filter((name) => name.startsWith(FILE_PREFIX)).map((name) => join(folder, name));
 }
 
-function parseNote(text: string): z.infer<typeof note> | undefined {
+function parseState(text: string): z.infer<typeof stateSchema> | undefined {
   try {
-    return note.safeParse(JSON.parse(text)).data;
+    return stateSchema.safeParse(JSON.parse(text)).data;
   } catch {
     return undefined;
   }
@@ -72,15 +72,15 @@ function parseNote(text: string): z.infer<typeof note> | undefined {
  * calls have no effect until rsyslogd has advanced, so restarts during a router outage do not rewind further.
  * State files of deleted segments are removed, because rsyslogd identifies a segment by its inode, which can be reused.
  */
-export async function setBack(folder: string, lines: number): Promise<void> {
+export async function rewindPositions(folder: string, lines: number): Promise<void> {
   for (const { noteFile, segment, offset, isSetBack } of await readPositions(folder)) {
     const start = await startOfLastLines(segment, { offset, lines: isSetBack ? 0 : lines });
     if (start === undefined) {
       await rm(noteFile, { force: true });
       continue;
     }
-    const place = { curr_offs: start, strt_offs: start, prev_was_nl: 0 };
-    const text = JSON.stringify({ filename: segment, ...place, set_back: true });
+    const offsets = { curr_offs: start, strt_offs: start, prev_was_nl: 0 };
+    const text = JSON.stringify({ filename: segment, ...offsets, set_back: true });
     await writeFile(`${noteFile}.new`, text, { mode: 0o600 });
     await rename(`${noteFile}.new`, noteFile);
   }

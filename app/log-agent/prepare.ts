@@ -7,8 +7,8 @@ import { writeSecretFile } from '../platform/secret-file.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
 import type { LogAgentConfig } from './config.ts';
 import type { LogFolders } from './folders.ts';
-import { setJournalBack } from './journal-position.ts';
-import { setBack } from './positions.ts';
+import { rewindJournal } from './journal-position.ts';
+import { rewindPositions } from './positions.ts';
 import {
   CERTIFICATE_FILES,
   CONFIGURATION_FILE,
@@ -19,9 +19,9 @@ import {
 } from './rsyslog.ts';
 
 /** Lines that may be recorded as sent but unacknowledged when the agent exits: a full RELP window plus one. */
-const UNCERTAIN_LINES = WINDOW_LINES + 1;
+const MAX_UNACKNOWLEDGED_LINES = WINDOW_LINES + 1;
 
-interface PrepareParts {
+interface PrepareOptions {
   readonly config: LogAgentConfig;
   readonly origin: LineOrigin;
   readonly folders: LogFolders;
@@ -33,7 +33,7 @@ interface PrepareParts {
  * id downstream.
  * @throws SecretUnavailable if the certificate is missing.
  */
-export async function prepareLogAgent({ config, origin, folders, log }: PrepareParts): Promise<void> {
+export async function prepareLogAgent({ config, origin, folders, log }: PrepareOptions): Promise<void> {
   const identity = await readJsonSecret(config.LOG_AGENT_CERTIFICATE, logCertificateSchema);
   const write = (name: string, text: string) =>
     writeSecretFile(join(folders.configuration, name), text, { replace: true });
@@ -42,9 +42,9 @@ export async function prepareLogAgent({ config, origin, folders, log }: PrepareP
   await write(CERTIFICATE_FILES.privateKey, identity.privateKey);
   await write(CONFIGURATION_FILE, rsyslogConfiguration(config, origin, folders));
 
-  await setBack(folders.positions, UNCERTAIN_LINES);
+  await rewindPositions(folders.positions, MAX_UNACKNOWLEDGED_LINES);
   try {
-    await setJournalBack(join(folders.positions, JOURNAL_POSITION_FILE), { lines: UNCERTAIN_LINES });
+    await rewindJournal(join(folders.positions, JOURNAL_POSITION_FILE), { lines: MAX_UNACKNOWLEDGED_LINES });
   } catch (error) {
     // Start anyway: service logs matter more than a few journal entries.
     log.warn({ err: error }, 'cannot rewind the journal cursor: some journal lines may be missing');

@@ -39,28 +39,28 @@ export async function readSegments({ segments, positions }: LogFolders): Promise
         : [{ path, bytes: found.size, writtenAt: found.mtimeMs, sentBytes: sent.get(path) ?? 0 }];
     }),
   );
-  return withUse(files.flat()).toSorted((left, right) => left.writtenAt - right.writtenAt);
+  return markInUse(files.flat()).toSorted((left, right) => left.writtenAt - right.writtenAt);
 }
 
 /** Marks the newest segment of each running process as in use. */
-function withUse(files: readonly SegmentFile[]): readonly Segment[] {
-  const writers = Map.groupBy(files, ({ path }) => `${dirname(path)} ${writerOf(path) ?? ''}`);
+function markInUse(files: readonly SegmentFile[]): readonly Segment[] {
+  const writers = Map.groupBy(files, ({ path }) => `${dirname(path)} ${parseWriterPid(path) ?? ''}`);
   return [...writers.values()].flatMap((own) => {
     // File names break ties between equal modification times.
     const last = own
       .toSorted((left, right) => left.writtenAt - right.writtenAt || (left.path < right.path ? -1 : 1))
       .at(-1);
-    return own.map((file) => ({ ...file, inUse: file === last && mayRun(writerOf(file.path)) }));
+    return own.map((file) => ({ ...file, inUse: file === last && mayBeRunning(parseWriterPid(file.path)) }));
   });
 }
 
 /** Returns the PID in a segment's name, or undefined for a name without one, such as Cassandra's `20261222-1.log`. */
-function writerOf(path: string): number | undefined {
+function parseWriterPid(path: string): number | undefined {
   const [, id] = /^\d{8}T\d{9}Z-(\d{1,10})\.log$/.exec(basename(path)) ?? [];
   return id === undefined ? undefined : Number(id);
 }
 
-function mayRun(processId: number | undefined): boolean {
+function mayBeRunning(processId: number | undefined): boolean {
   if (processId === undefined) return true;
   try {
     process.kill(processId, 0);

@@ -4,7 +4,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Log } from '../platform/log.ts';
 import type { LogFolders } from './folders.ts';
-import { lastNotedAt } from './positions.ts';
+import { lastProgressAt } from './positions.ts';
 import { readSegments } from './segments.ts';
 
 /** The agent's unit writes this file, and systemd deletes it when the unit stops. */
@@ -13,21 +13,21 @@ const PROCESS_ID_FILE = 'process-id';
  * Every service logs at least once a minute. While all routers are down, the agent restarts at this interval, which
  * does not duplicate lines.
  */
-const STILL_MS_MAX = 600_000;
+const STALL_TIMEOUT_MS = 600_000;
 
-interface StalledAgentParts {
+interface StalledAgentDeps {
   readonly folders: LogFolders;
   readonly log: Log;
   readonly now: () => number;
 }
 
 /** Terminates the agent if lines are pending and none was sent for ten minutes. systemd then restarts it. */
-export async function endStalledAgent({ folders, log, now }: StalledAgentParts): Promise<void> {
+export async function restartStalledAgent({ folders, log, now }: StalledAgentDeps): Promise<void> {
   const file = join(folders.configuration, PROCESS_ID_FILE);
   const started = await stat(file).catch(() => undefined);
   if (started === undefined) return;
-  const movedAt = Math.max(started.mtimeMs, await lastNotedAt(folders.positions));
-  if (now() - movedAt < STILL_MS_MAX) return;
+  const progressedAt = Math.max(started.mtimeMs, await lastProgressAt(folders.positions));
+  if (now() - progressedAt < STALL_TIMEOUT_MS) return;
   if ((await readSegments(folders)).every(({ bytes, sentBytes }) => sentBytes >= bytes)) return;
   log.warn('restarting the log agent: lines are pending, but it has sent nothing for ten minutes');
   process.kill(Number(await readFile(file, 'utf8')), 'SIGTERM');

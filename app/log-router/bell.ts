@@ -1,25 +1,25 @@
 /** A condition variable for async loops: one call wakes all waiters. */
 
-export interface Bell {
-  ring(): void;
+export interface Notifier {
+  notify(): void;
   /** Resolves at the next notification, or after the timeout. */
-  wait(msMax: number): Promise<void>;
+  wait(timeoutMs: number): Promise<void>;
 }
 
-export function createBell(): Bell {
+export function createNotifier(): Notifier {
   const waiting = new Set<() => void>();
   return {
-    ring: () => {
+    notify: () => {
       for (const wake of waiting) wake();
     },
-    wait: (msMax) =>
+    wait: (timeoutMs) =>
       new Promise((resolve) => {
         const wake = () => {
           clearTimeout(timer);
           waiting.delete(wake);
           resolve();
         };
-        const timer = setTimeout(wake, msMax);
+        const timer = setTimeout(wake, timeoutMs);
         waiting.add(wake);
       }),
   };

@@ -18,23 +18,23 @@ export function tlsOptionsOf({ authority, certificate, privateKey }: LogCertific
  * Polls the secret and applies a renewed certificate to new connections. Open connections are unaffected.
  * @returns a function that stops polling
  */
-export function followIdentity(
+export function watchCertificate(
   server: Server,
   options: { readonly first: LogCertificate; readonly reference: string; readonly everyMs: number; readonly log: Log },
 ): () => void {
   const { reference, everyMs, log } = options;
-  let known = options.first;
-  const readAgain = async () => {
+  let current = options.first;
+  const reload = async () => {
     try {
       const identity = await readIdentity(reference);
-      if (JSON.stringify(identity) === JSON.stringify(known)) return;
+      if (JSON.stringify(identity) === JSON.stringify(current)) return;
       server.setSecureContext(tlsOptionsOf(identity));
-      known = identity;
+      current = identity;
       log.info('the certificate was renewed');
     } catch (error) {
       log.error({ err: error }, 'cannot reload the certificate: keeping the current one');
     }
   };
-  const timer = setInterval(readAgain, everyMs);
+  const timer = setInterval(reload, everyMs);
   return () => clearInterval(timer);
 }

@@ -2,21 +2,21 @@
 
 import type { AddressInfo } from 'node:net';
 import { createServer, type TLSSocket } from 'node:tls';
-import { createLogPace, type Log } from '../platform/log.ts';
-import { followIdentity, readIdentity, tlsOptionsOf } from './identity.ts';
+import { createLogThrottle, type Log } from '../platform/log.ts';
+import { readIdentity, tlsOptionsOf, watchCertificate } from './identity.ts';
 import { createMemoryBudget, type MemoryBudget } from './memory-budget.ts';
-import { answerTo, createFrameReader, type FrameReader, RelpError, SERVER_CLOSES } from './relp.ts';
+import { createFrameReader, type FrameReader, RelpError, responseTo, SERVER_CLOSES } from './relp.ts';
 
 /** Allows each instance in a region one active and one abandoned connection. */
 const CONNECTIONS_MAX = 1024;
-const HANDSHAKE_MS_MAX = 10_000;
+const HANDSHAKE_TIMEOUT_MS = 10_000;
 /** Memory limit across all connections for partial frames, frames waiting for the queue, and unread responses. */
-const HELD_BYTES_MAX = 2 ** 26;
+const MAX_BUFFERED_BYTES = 2 ** 26;
 /** Shorter than the Network Load Balancer's idle timeout of 350 s. */
 const KEEP_ALIVE_MS = 120_000;
-const IDENTITY_EVERY_MS = 300_000;
+const CERTIFICATE_RELOAD_MS = 300_000;
 const LOG_EVERY_MS = 60_000;
-const END_MS_MAX = 2000;
+const CLOSE_TIMEOUT_MS = 2000;
 
 interface LineServerOptions {
   readonly host: string;
@@ -38,18 +38,18 @@ interface LineServer {
 
 /** Starts the server. @throws SecretUnavailable, or a listen error such as EADDRINUSE */
 export async function listenForLines(options: LineServerOptions): Promise<LineServer> {
-  const { host, port, certificate: reference, identityEveryMs: everyMs = IDENTITY_EVERY_MS, log } = options;
+  const { host, port, certificate: reference, identityEveryMs: everyMs = CERTIFICATE_RELOAD_MS, log } = options;
   const first = await readIdentity(reference);
-  const mayLog = createLogPace({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
+  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
   const connections = new Map<TLSSocket, Promise<void>>();
   const evict = (socket: TLSSocket) =>
-    socket.destroy(new RelpError(`connections buffer more than ${HELD_BYTES_MAX} bytes: closing the largest`));
-  const intake = { append: options.append, budget: createMemoryBudget({ bytesMax: HELD_BYTES_MAX, evict }) };
+    socket.destroy(new RelpError(`connections buffer more than ${MAX_BUFFERED_BYTES} bytes: closing the largest`));
+  const intake = { append: options.append, budget: createMemoryBudget({ bytesMax: MAX_BUFFERED_BYTES, evict }) };
   const server = createServer({
     ...tlsOptionsOf(first),
     requestCert: true,
     rejectUnauthorized: true,
-    handshakeTimeout: HANDSHAKE_MS_MAX,
+    handshakeTimeout: HANDSHAKE_TIMEOUT_MS,
     noDelay: true,
     keepAlive: true,
     keepAliveInitialDelay: KEEP_ALIVE_MS,
@@ -70,9 +70,9 @@ export async function listenForLines(options: LineServerOptions): Promise<LineSe
   server.on('secureConnection', (socket) => {
     // Without a listener, a socket error between reads would crash the process.
     socket.on('error', () => undefined);
-    const served = takeLines(socket, intake)
+    const served = serveConnection(socket, intake)
       .catch((error: unknown) => {
-        if (!GONE.includes(codeOf(error) ?? '') && mayLog())
+        if (!DISCONNECT_CODES.includes(codeOf(error) ?? '') && mayLog())
           log.error({ err: error }, 'closed a connection after an error: the sender will resend its lines');
         socket.destroy();
       })
@@ -86,11 +86,11 @@ export async function listenForLines(options: LineServerOptions): Promise<LineSe
   server.on('error', (error) => {
     if (mayLog()) log.error({ err: error }, 'a sender could not connect');
   });
-  const stopFollowing = followIdentity(server, { first, reference, everyMs, log });
+  const stopWatching = watchCertificate(server, { first, reference, everyMs, log });
   return {
     port: (server.address() as AddressInfo).port,
     close: async () => {
-      stopFollowing();
+      stopWatching();
       server.close();
       for (const socket of connections.keys()) endConnection(socket);
       await Promise.all(connections.values());
@@ -104,7 +104,7 @@ interface Intake {
 }
 
 /** Serves a connection until it closes. Each chunk is stored before the next is read, which provides backpressure. */
-async function takeLines(socket: TLSSocket, intake: Intake): Promise<void> {
+async function serveConnection(socket: TLSSocket, intake: Intake): Promise<void> {
   const reader = createFrameReader();
   try {
     for await (const bytes of socket.iterator({ destroyOnReturn: false })) {
@@ -131,7 +131,7 @@ async function storeAndRespond(
   budget.hold(socket, reader.heldBytes());
   const lines = frames.filter(({ command }) => command === 'syslog').map(({ data }) => data);
   if (lines.length > 0) await budget.pin(allBytes - reader.heldBytes(), () => append(lines));
-  if (socket.writable) socket.write(frames.map(answerTo).join(''));
+  if (socket.writable) socket.write(frames.map(responseTo).join(''));
   return { isClosing: frames.some(({ command }) => command === 'close') };
 }
 
@@ -150,12 +150,12 @@ async function drained(socket: TLSSocket): Promise<void> {
 /** Sends `serverclose`, and destroys the socket if the peer does not close in time. */
 function endConnection(socket: TLSSocket): void {
   if (socket.writable) socket.end(SERVER_CLOSES);
-  const timer = setTimeout(() => socket.destroy(), END_MS_MAX);
+  const timer = setTimeout(() => socket.destroy(), CLOSE_TIMEOUT_MS);
   socket.once('close', () => clearTimeout(timer));
 }
 
 /** Error codes of an ordinary disconnect. The sender reconnects and resends unacknowledged lines. */
-const GONE = ['ECONNRESET', 'EPIPE', 'ETIMEDOUT', 'ERR_STREAM_PREMATURE_CLOSE'];
+const DISCONNECT_CODES = ['ECONNRESET', 'EPIPE', 'ETIMEDOUT', 'ERR_STREAM_PREMATURE_CLOSE'];
 
 function codeOf(error: unknown): string | undefined {
   return error instanceof Error && 'code' in error ? String(error.code) : undefined;

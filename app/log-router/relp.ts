@@ -7,7 +7,7 @@
 export const FRAME_BYTES_MAX = 2 ** 20;
 const HEADER_BYTES_MAX = 64;
 /** Each Buffer has a fixed overhead, so the chunks of a slowly arriving frame are concatenated beyond this count. */
-const PIECES_MAX = 256;
+const MAX_CHUNKS = 256;
 const HEADER = /^(\d{1,9}) ([a-z]{1,32}) (\d{1,9})$/;
 const SPACE = 0x20;
 const LINE_END = 0x0a;
@@ -42,11 +42,11 @@ export function createFrameReader(): FrameReader {
       held.push(bytes);
       heldBytes += bytes.length;
       if (heldBytes < neededBytes) {
-        if (held.length > PIECES_MAX) held = [Buffer.concat(held)];
+        if (held.length > MAX_CHUNKS) held = [Buffer.concat(held)];
         return [];
       }
       const all = held.length === 1 ? bytes : Buffer.concat(held);
-      const { frames, end, needed } = framesIn(all);
+      const { frames, end, needed } = parseFrames(all);
       // Copy the remainder. A view would keep the parsed frames in memory without counting them.
       const rest = Buffer.from(all.subarray(end));
       held = rest.length === 0 ? [] : [rest];
@@ -57,11 +57,11 @@ export function createFrameReader(): FrameReader {
   };
 }
 
-function framesIn(bytes: Buffer): { frames: readonly RelpFrame[]; end: number; needed: number } {
+function parseFrames(bytes: Buffer): { frames: readonly RelpFrame[]; end: number; needed: number } {
   const frames: RelpFrame[] = [];
   let start = 0;
   while (start < bytes.length) {
-    const header = headerAt(bytes, start);
+    const header = parseHeader(bytes, start);
     if (header === undefined) break;
     const { number, command, dataStart, dataBytes } = header;
     const end = dataStart + dataBytes;
@@ -74,7 +74,7 @@ function framesIn(bytes: Buffer): { frames: readonly RelpFrame[]; end: number; n
 }
 
 /** Parses a frame header. Returns undefined if it is incomplete. */
-function headerAt(bytes: Buffer, start: number) {
+function parseHeader(bytes: Buffer, start: number) {
   let spaces = 0;
   let end = start;
   // The length is followed by a space, or by a newline if the frame has no data.
@@ -95,16 +95,16 @@ function headerAt(bytes: Buffer, start: number) {
 }
 
 /** Builds the response to a processed frame. */
-export function answerTo({ number, command }: Pick<RelpFrame, 'number' | 'command'>): string {
+export function responseTo({ number, command }: Pick<RelpFrame, 'number' | 'command'>): string {
   if (command === 'syslog') return `${number} rsp 6 200 OK\n`;
   if (command === 'close') return `${number} rsp 0\n`;
-  if (command !== 'open') return answer(number, `500 command ${command} is not known`);
-  return answer(number, `200 OK\n${OFFER}`);
+  if (command !== 'open') return formatResponse(number, `500 command ${command} is not known`);
+  return formatResponse(number, `200 OK\n${OFFER}`);
 }
 
 /** Announces that the server is closing the connection. The sender resends unacknowledged frames after reconnecting. */
 export const SERVER_CLOSES = '0 serverclose 0\n';
 
-function answer(number: string, text: string): string {
+function formatResponse(number: string, text: string): string {
   return `${number} rsp ${Buffer.byteLength(text)} ${text}\n`;
 }

@@ -13,13 +13,13 @@ import { openQueue, type Queue } from './queue/open-queue.ts';
 import { createSearchClient, type LineToStore } from './search/client.ts';
 import { createDelivery } from './search/deliver.ts';
 import { createRefusedLines } from './search/refused-lines.ts';
-import { BULKS_MAX, sendToSearch } from './search/send-to-search.ts';
+import { MAX_CONCURRENT_BULKS, sendToSearch } from './search/send-to-search.ts';
 
 /** Size of the retry queue for lines that fail while OpenSearch accepts others. */
 const POSTPONED_BYTES_MAX = 2 ** 29;
 const POSTPONED_EVERY_MS = 5000;
 /** Limits an archive object to this fraction of the queue, because its lines occupy the queue until it is uploaded. */
-const OBJECT_PART_MAX = 1 / 4;
+const MAX_OBJECT_FRACTION = 1 / 4;
 const LOOPBACK = ['127.0.0.1', '[::1]', 'localhost'];
 
 interface SendersOptions {
@@ -35,8 +35,8 @@ interface SendersOptions {
  */
 export async function startSenders({ config, environment, queue, log }: SendersOptions): Promise<() => Promise<void>> {
   const { LOG_ROUTER_NAME: name, LOG_ROUTER_QUEUE_FOLDER: folder, LOG_ROUTER_QUEUE_BYTES_MAX: queueBytes } = config;
-  const ending = new AbortController();
-  const common = { name, now: Date.now, signal: ending.signal, log };
+  const shutdown = new AbortController();
+  const common = { name, now: Date.now, signal: shutdown.signal, log };
   const client = await openSearch(config);
   const bucket = await openArchive(config, environment);
   const cloudWatch = await openMetrics(config);
@@ -45,15 +45,15 @@ export async function startSenders({ config, environment, queue, log }: SendersO
   const metrics = cloudWatch && (await queue.openReader('metrics', { isWaitedFor: false }));
 
   const refused = createRefusedLines(folder);
-  const later = await openQueue({
+  const retryQueue = await openQueue({
     folder: join(folder, 'postponed'),
     bytesMax: POSTPONED_BYTES_MAX,
     spaceMsMax: 0,
     now: Date.now,
     log,
   });
-  const postponed = await later.openReader('search');
-  const postpone = (lines: readonly LineToStore[]) => later.appendAgain(lines.map(({ source }) => source));
+  const postponed = await retryQueue.openReader('search');
+  const postpone = (lines: readonly LineToStore[]) => retryQueue.appendAgain(lines.map(({ source }) => source));
   const deliver = createDelivery({ client, refused, postpone, log });
   const toSearch = { ...common, client, deliver, daysKept: config.LOG_ROUTER_SEARCH_DAYS_KEPT };
   // An unexpected error in a sender crashes the process, and systemd restarts it.
@@ -63,7 +63,7 @@ export async function startSenders({ config, environment, queue, log }: SendersO
     sendToSearch({ ...toSearch, reader: postponed, pauseMs: POSTPONED_EVERY_MS }),
   ];
   if (archive !== undefined && bucket !== undefined) {
-    const objectBytesMax = Math.min(OBJECT_BYTES_MAX, queueBytes * OBJECT_PART_MAX);
+    const objectBytesMax = Math.min(OBJECT_BYTES_MAX, queueBytes * MAX_OBJECT_FRACTION);
     running.push(sendToArchive({ ...common, reader: archive, bucket, folder, objectBytesMax }));
   }
   if (metrics !== undefined && cloudWatch !== undefined) {
@@ -72,25 +72,25 @@ export async function startSenders({ config, environment, queue, log }: SendersO
     running.push(sendMetrics({ ...common, reader: metrics, others, takeRefusedCount: refused.takeCount, put }));
   }
   return async () => {
-    ending.abort();
+    shutdown.abort();
     queue.wake();
-    later.wake();
+    retryQueue.wake();
     await Promise.all([client.close(), bucket?.close()]);
     cloudWatch?.close();
     await Promise.all(running);
-    await later.close();
+    await retryQueue.close();
   };
 }
 
 async function openSearch({ LOG_ROUTER_SEARCH_URL: url, LOG_ROUTER_SEARCH_REGION: region }: LogRouterConfig) {
   const { protocol, hostname } = new URL(url);
   // Requests are unsigned only for an OpenSearch on loopback, as in tests or on a box.
-  const isOpen = protocol === 'http:' && LOOPBACK.includes(hostname);
-  const sign = isOpen
+  const isLocal = protocol === 'http:' && LOOPBACK.includes(hostname);
+  const sign = isLocal
     ? undefined
     : await createRequestSigner({ service: 'es', region, credentials: await findCredentials(), now: Date.now });
   // One spare connection, so that no request waits for another.
-  return createSearchClient({ url, sign, connectionsMax: BULKS_MAX + 1 });
+  return createSearchClient({ url, sign, connectionsMax: MAX_CONCURRENT_BULKS + 1 });
 }
 
 async function openArchive(config: LogRouterConfig, environment: Environment) {

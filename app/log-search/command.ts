@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { Command } from 'commander';
-import { KEPT_LINES_FOLDER } from '../platform/log-segments.ts';
+import { BOX_LOGS_FOLDER } from '../platform/log-segments.ts';
 import { addLinesOptions, countOption, type FindOptions, type LinesOptions, maxOption } from './options.ts';
 import type { LineSource } from './source.ts';
 
@@ -15,14 +15,17 @@ export interface FilesOptions {
 
 /** The variant of `logs` that ships in a release, without support for AWS environments. */
 export function logsCommand(): Command {
-  return logsOf({
+  return buildLogsCommand({
     find: findCommand().action((options: FindOptions & FilesOptions) => runFind(options, () => openFiles(options))),
     tail: tailCommand().action((options: LinesOptions & FilesOptions) => runTail(options, () => openFiles(options))),
   });
 }
 
 /** @param others subcommands to list before `find` and `tail` in the help */
-export function logsOf({ find, tail }: { find: Command; tail: Command }, ...others: readonly Command[]): Command {
+export function buildLogsCommand(
+  { find, tail }: { find: Command; tail: Command },
+  ...others: readonly Command[]
+): Command {
   const logs = new Command('logs').description('Searches and follows the service logs.');
   for (const command of [...others, find, tail]) logs.addCommand(command);
   return logs;
@@ -44,7 +47,7 @@ function addFilesOptions(command: Command): Command {
     .option('--files <folder>', 'log directory, for example /var/log/picl-idp on an EC2 instance');
 }
 
-export async function openFiles({ data, files = join(data, KEPT_LINES_FOLDER) }: FilesOptions): Promise<LineSource> {
+export async function openFiles({ data, files = join(data, BOX_LOGS_FOLDER) }: FilesOptions): Promise<LineSource> {
   const { openLineFiles } = await import('./line-files.ts');
   return openLineFiles(files);
 }
@@ -61,17 +64,17 @@ export async function runFind(options: FindOptions, open: () => Promise<LineSour
 
 /** Follows the logs until Ctrl-C, or until stdout is closed. */
 export async function runTail(options: LinesOptions, open: () => Promise<LineSource>): Promise<void> {
-  const { printComing } = await import('./print.ts');
+  const { printTail } = await import('./print.ts');
   const source = await open();
-  const ending = new AbortController();
-  const end = () => ending.abort();
+  const controller = new AbortController();
+  const end = () => controller.abort();
   process.once('SIGINT', end).once('SIGTERM', end);
   process.stdout.once('error', end);
   try {
-    await printComing(source, options, { output: console, signal: ending.signal });
+    await printTail(source, options, { output: console, signal: controller.signal });
   } catch (error) {
     // Ctrl-C also terminates the SSM session that carries the logs, so errors after it are expected.
-    if (!ending.signal.aborted) throw error;
+    if (!controller.signal.aborted) throw error;
   } finally {
     process.off('SIGINT', end).off('SIGTERM', end);
     process.stdout.off('error', end);

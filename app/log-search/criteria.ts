@@ -1,6 +1,6 @@
 /** Log search criteria, with equivalent implementations for local files and OpenSearch. */
 
-import { LINE_FIELDS, OWN_FIELDS } from '../platform/log-fields.ts';
+import { LINE_FIELDS, LOGGER_FIELDS } from '../platform/log-fields.ts';
 import { fieldText } from '../platform/log-lines.ts';
 import { type Line, valueAt } from './line.ts';
 
@@ -18,14 +18,17 @@ export interface Criteria {
 }
 
 /** The fields for full-text search. Stack traces are excluded because they contain only file and function names. */
-const TEXT_FIELDS = Object.entries({ ...OWN_FIELDS, ...LINE_FIELDS })
+const TEXT_FIELDS = Object.entries({ ...LOGGER_FIELDS, ...LINE_FIELDS })
   .filter(([name, { type }]) => type === 'text' && name !== 'err.stack')
   .map(([name]) => name);
 
 /** Splits words like OpenSearch's standard analyzer. */
 const WORDS = new Intl.Segmenter('en', { granularity: 'word' });
 
-export function isWanted({ writtenAt, members }: Line, { values, levelMin, since, msMin, words }: Criteria): boolean {
+export function matchesCriteria(
+  { writtenAt, members }: Line,
+  { values, levelMin, since, msMin, words }: Criteria,
+): boolean {
   if (writtenAt < since || !(Number(fieldText(members['level'])) >= levelMin)) return false;
   if (msMin !== undefined && !(Number(fieldText(members['ms'])) >= msMin)) return false;
   const hasValues = Object.entries(values).every(([field, value]) =>
@@ -41,8 +44,8 @@ function hasWords(members: Line['members'], words: string): boolean {
   const wanted = wordsOf(words.toLowerCase());
   // Check substrings first: most lines fail here, and word segmentation is slow.
   if (!wanted.every((word) => text.includes(word))) return false;
-  const standing = new Set(wordsOf(text));
-  return wanted.every((word) => standing.has(word));
+  const present = new Set(wordsOf(text));
+  return wanted.every((word) => present.has(word));
 }
 
 function wordsOf(text: string): readonly string[] {
@@ -50,7 +53,7 @@ function wordsOf(text: string): readonly string[] {
 }
 
 /** Translates the criteria into an OpenSearch query. */
-export function queryOf({ values, levelMin, since, msMin, words }: Criteria) {
+export function toOpenSearchQuery({ values, levelMin, since, msMin, words }: Criteria) {
   const filter = [
     { range: { time: { gte: since, format: 'epoch_millis' } } },
     { range: { level: { gte: levelMin } } },

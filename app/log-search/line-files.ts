@@ -6,23 +6,23 @@ import { basename, dirname, join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { createLineSplitter } from '../platform/line-splitter.ts';
 import { fieldText, readJsonLine, readTextLine, timeOfSegment } from '../platform/log-lines.ts';
-import { type Criteria, isWanted } from './criteria.ts';
+import { type Criteria, matchesCriteria } from './criteria.ts';
 import { type Line, valueAt } from './line.ts';
 import { byTime, type LineSource, type ValueCount } from './source.ts';
 
 /** Files from the S3 archive end in `.json`. */
 const LINE_FILES = /\.(log|json)$/;
 const READ_BYTES = 2 ** 20;
-const LOOK_EVERY_MS = 500;
+const POLL_INTERVAL_MS = 500;
 
 /** @throws Error if the directory is missing or unreadable */
 export async function openLineFiles(folder: string): Promise<LineSource> {
   await filesIn(folder);
   return {
     find: async (criteria, linesMax) => {
-      const newest = createNewest(linesMax);
+      const newest = createNewestCollector(linesMax);
       for (const { path } of await filesSince(folder, criteria.since)) {
-        await readFrom(path, { offset: 0, take: wanted(criteria, newest.add) });
+        await readFrom(path, { offset: 0, take: ifMatching(criteria, newest.add) });
       }
       return newest.all();
     },
@@ -39,7 +39,7 @@ async function countValues(
   { field, valuesMax }: { readonly field: string; readonly valuesMax: number },
 ): Promise<readonly ValueCount[]> {
   const counts = new Map<string, number>();
-  const take = wanted(criteria, ({ members }) => {
+  const take = ifMatching(criteria, ({ members }) => {
     for (const value of new Set([valueAt(members, field) ?? []].flat().map(fieldText))) {
       counts.set(value, (counts.get(value) ?? 0) + 1);
     }
@@ -53,7 +53,7 @@ async function countValues(
 
 async function newestIn(folder: string, criteria: Criteria): Promise<number | undefined> {
   let newestAt: number | undefined;
-  const take = wanted(criteria, ({ writtenAt }) => {
+  const take = ifMatching(criteria, ({ writtenAt }) => {
     newestAt = Math.max(newestAt ?? 0, writtenAt);
   });
   const files = [...(await filesSince(folder, criteria.since))];
@@ -67,26 +67,26 @@ async function newestIn(folder: string, criteria: Criteria): Promise<number | un
 
 async function* followFiles(folder: string, criteria: Criteria, signal: AbortSignal): AsyncGenerator<readonly Line[]> {
   const offsets = new Map<string, number>();
-  let lookedAt: number | undefined;
+  let polledAt: number | undefined;
   while (!signal.aborted) {
     const lines: Line[] = [];
     for (const { path, stats } of await filesSince(folder, criteria.since)) {
       const offset = offsets.get(path) ?? 0;
       if (stats.size <= offset) continue;
-      const take = wanted(criteria, (line) => lines.push(line));
+      const take = ifMatching(criteria, (line) => lines.push(line));
       // Data after the offset was written since the last poll.
-      const before = offset === 0 ? undefined : lookedAt;
+      const before = offset === 0 ? undefined : polledAt;
       offsets.set(path, await readFrom(path, { offset, before, take }));
     }
-    lookedAt = Date.now();
+    polledAt = Date.now();
     if (lines.length > 0) yield lines.sort(byTime);
-    await wait(LOOK_EVERY_MS, undefined, { signal }).catch(() => undefined);
+    await wait(POLL_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
   }
 }
 
-function wanted(criteria: Criteria, take: (line: Line) => void): (line: Line) => void {
+function ifMatching(criteria: Criteria, take: (line: Line) => void): (line: Line) => void {
   return (line) => {
-    if (isWanted(line, criteria)) take(line);
+    if (matchesCriteria(line, criteria)) take(line);
   };
 }
 
@@ -148,7 +148,7 @@ function createLineParser(path: string, begunAt: number): (text: string) => Line
 }
 
 /** Collects the newest `linesMax` lines from unordered input. */
-function createNewest(linesMax: number) {
+function createNewestCollector(linesMax: number) {
   let kept: Line[] = [];
   let total = 0;
   const cut = () => {

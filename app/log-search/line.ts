@@ -1,6 +1,6 @@
 /** The type of a log search result, and its formatting for a terminal. */
 
-import { fieldText, isMembers, LEVELS, type Members } from '../platform/log-lines.ts';
+import { fieldText, isLogObject, LEVELS, type LogObject } from '../platform/log-lines.ts';
 import { escapeForTerminal } from '../platform/terminal-text.ts';
 
 export interface Line {
@@ -8,7 +8,7 @@ export interface Line {
   readonly writtenAt: number;
   /** The raw line from the file or from OpenSearch. */
   readonly text: string;
-  readonly members: Members;
+  readonly members: LogObject;
 }
 
 /** The `info` level has no label. */
@@ -16,7 +16,7 @@ const LEVEL_NAMES = new Map(
   Object.entries(LEVELS).map(([name, level]) => [String(level), name === 'info' ? undefined : name.toUpperCase()]),
 );
 /** Fields omitted from the `name=value` list: those printed separately, and origin metadata. */
-const LEFT_OUT = [
+const OMITTED_FIELDS = [
   ...['time', 'role', 'service', 'level', 'msg', 'err'],
   ...['id', 'pid', 'release', 'file', 'offset', 'boot', 'severity'],
 ];
@@ -24,10 +24,10 @@ const LEFT_OUT = [
 const SEPARATORS = /[[\p{Cc}&&\p{ASCII}]\p{Zl}\p{Zp}]+/gv;
 
 /** Formats a line as time (UTC), role, level (except `info`), message and fields. */
-export function describeLine({ writtenAt, members }: Line): string {
+export function formatLogLine({ writtenAt, members }: Line): string {
   const { role, service, level, msg, err } = members;
   const time = new Date(writtenAt).toISOString().replace('T', ' ').replace('Z', '');
-  const fields = Object.entries(members).filter(([name, value]) => !LEFT_OUT.includes(name) && value !== null);
+  const fields = Object.entries(members).filter(([name, value]) => !OMITTED_FIELDS.includes(name) && value !== null);
   const parts = [
     ...[time, role ?? service ?? '-', LEVEL_NAMES.get(fieldText(level)), msg ?? ''],
     ...fields.map(([name, value]) => `${name}=${valueText(value)}`),
@@ -58,11 +58,11 @@ function errorText(err: unknown): unknown {
 }
 
 /** Returns the value at a dotted field path. */
-export function valueAt(members: Members, field: string): unknown {
+export function valueAt(members: LogObject, field: string): unknown {
   return field
     .split('.')
     .reduce<unknown>(
-      (value, name) => (isMembers(value) && Object.hasOwn(value, name) ? value[name] : undefined),
+      (value, name) => (isLogObject(value) && Object.hasOwn(value, name) ? value[name] : undefined),
       members,
     );
 }

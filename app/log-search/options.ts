@@ -1,21 +1,21 @@
 /** Options of `picl-idp logs find` and `tail`, shared by boxes and AWS environments. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { jsonOption, wholeUpTo } from '../operator/options.ts';
-import { AGENT_FIELDS, LINE_FIELDS, type LogField, OWN_FIELDS } from '../platform/log-fields.ts';
+import { integerUpTo, jsonOption } from '../operator/options.ts';
+import { AGENT_FIELDS, LINE_FIELDS, LOGGER_FIELDS, type LogField } from '../platform/log-fields.ts';
 import { LEVELS } from '../platform/log-lines.ts';
 import type { Criteria } from './criteria.ts';
 
 /** OpenSearch's maximum result window. */
 const LINES_MAX = 10_000;
-const LINES = 200;
+const DEFAULT_LINES = 200;
 const MS_MAX = 3_600_000;
 /** Services do not log below `info`. */
-const LEVELS_ASKED = ['info', 'warn', 'error', 'fatal'] as const;
+const LEVEL_CHOICES = ['info', 'warn', 'error', 'fatal'] as const;
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
 /** Options that filter on a field's value. */
-const VALUES = [
+const FIELD_FILTERS = [
   { option: 'request', field: 'requestId', value: 'id', meaning: 'for this request, across all services' },
   { option: 'uid', field: 'uid', value: 'id', meaning: 'about this account' },
   { option: 'errno', field: 'errno', value: 'number', meaning: 'with this error number, for example 201' },
@@ -26,9 +26,9 @@ const VALUES = [
 ] as const;
 
 export type LinesOptions = {
-  readonly [Name in (typeof VALUES)[number]['option']]?: string;
+  readonly [Name in (typeof FIELD_FILTERS)[number]['option']]?: string;
 } & {
-  readonly level: (typeof LEVELS_ASKED)[number];
+  readonly level: (typeof LEVEL_CHOICES)[number];
   readonly text?: string;
   readonly slower?: number;
   /** ms since the epoch */
@@ -44,10 +44,10 @@ export interface FindOptions extends LinesOptions {
 
 /** @param since the default of `--since`, for example `1d` */
 export function addLinesOptions(command: Command, since: string): Command {
-  for (const { option, value, meaning } of VALUES) command.option(`--${option} <${value}>`, `lines ${meaning}`);
+  for (const { option, value, meaning } of FIELD_FILTERS) command.option(`--${option} <${value}>`, `lines ${meaning}`);
   return command
-    .addOption(new Option('--level <level>', 'minimum log level').choices(LEVELS_ASKED).default('info'))
-    .option('--slower <ms>', 'lines with a duration of at least this many ms', wholeUpTo(MS_MAX))
+    .addOption(new Option('--level <level>', 'minimum log level').choices(LEVEL_CHOICES).default('info'))
+    .option('--slower <ms>', 'lines with a duration of at least this many ms', integerUpTo(MS_MAX))
     .option('--text <words>', 'lines with all of these words in the message, a reason or an error')
     .addOption(
       new Option('--since <time>', 'start time: 30m, 2h, 3d, or a timestamp such as 2026-12-22T10:15Z')
@@ -68,12 +68,12 @@ export function maxOption(): Option {
     '--max <lines>',
     'maximum number of lines (the newest); with --count, of values (the most frequent)',
   )
-    .argParser(wholeUpTo(LINES_MAX))
-    .default(LINES);
+    .argParser(integerUpTo(LINES_MAX))
+    .default(DEFAULT_LINES);
 }
 
 export function criteriaOf(options: LinesOptions): Criteria {
-  const values = VALUES.flatMap(({ option, field }) => {
+  const values = FIELD_FILTERS.flatMap(({ option, field }) => {
     const value = options[option];
     return value === undefined ? [] : [[field, value] as const];
   });
@@ -83,7 +83,7 @@ export function criteriaOf(options: LinesOptions): Criteria {
 
 /** Validates the `--count` field. Full-text and object fields cannot be aggregated. */
 function readCountable(name: string): string {
-  const fields: Readonly<Record<string, LogField>> = { ...LINE_FIELDS, ...AGENT_FIELDS, ...OWN_FIELDS };
+  const fields: Readonly<Record<string, LogField>> = { ...LINE_FIELDS, ...AGENT_FIELDS, ...LOGGER_FIELDS };
   const type = Object.hasOwn(fields, name) ? fields[name]?.type : undefined;
   if (type !== undefined && type !== 'text' && type !== 'flat_object') return name;
   throw new InvalidArgumentError('allowed: a field with single values, such as role, machine, route, errno or uid.');

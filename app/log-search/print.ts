@@ -2,7 +2,7 @@
 
 import type { Output } from '../operator/options.ts';
 import { escapeForTerminal } from '../platform/terminal-text.ts';
-import { describeLine, type Line, withoutControls } from './line.ts';
+import { formatLogLine, type Line, withoutControls } from './line.ts';
 import { criteriaOf, type FindOptions, type LinesOptions } from './options.ts';
 import type { LineSource } from './source.ts';
 
@@ -13,7 +13,7 @@ export async function printFound(source: LineSource, options: FindOptions, outpu
   if (options.count !== undefined) return printCounts(source, { ...options, count: options.count }, output);
   const { lines, total } = await source.find(criteriaOf(options), options.max);
   printLines(lines, options, output);
-  if (total === 0) output.error(await describeNothing(source, options));
+  if (total === 0) output.error(await describeEmptyResult(source, options));
   else if (total > lines.length) {
     const since = new Date(options.since).toISOString();
     output.error(`showing the newest ${lines.length} of ${total} lines since ${since}: use --max for more`);
@@ -21,7 +21,7 @@ export async function printFound(source: LineSource, options: FindOptions, outpu
 }
 
 /** Prints new lines until `signal` aborts. */
-export async function printComing(
+export async function printTail(
   source: LineSource,
   options: LinesOptions,
   { output, signal }: { readonly output: Output; readonly signal: AbortSignal },
@@ -30,7 +30,7 @@ export async function printComing(
 }
 
 function printLines(lines: readonly Line[], { json }: LinesOptions, output: Output): void {
-  for (const line of lines) output.log(json ? escapeForTerminal(line.text) : describeLine(line));
+  for (const line of lines) output.log(json ? escapeForTerminal(line.text) : formatLogLine(line));
 }
 
 async function printCounts(
@@ -48,11 +48,11 @@ async function printCounts(
         : `${String(lines).padStart(width)} ${withoutControls(value)}`,
     );
   }
-  if (counts.length === 0) output.error(await describeNothing(source, options));
+  if (counts.length === 0) output.error(await describeEmptyResult(source, options));
 }
 
 /** Reports the source's newest line, so that the user can distinguish "no errors" from "no logs are arriving". */
-async function describeNothing(source: LineSource, options: FindOptions): Promise<string> {
+async function describeEmptyResult(source: LineSource, options: FindOptions): Promise<string> {
   const origin = Object.entries(criteriaOf(options).values).filter(([field]) => ORIGIN.includes(field));
   const newestAt = await source.newestAt(Object.fromEntries(origin));
   const all = ['all lines', ...origin.map(([field, value]) => `${field} ${value}`)].join(', ');

@@ -1,14 +1,14 @@
 /** Attaches an instance's persistent EBS volume and Elastic IP at boot, before its service starts. */
 
 import type { AttachConfig } from './config.ts';
-import { associateAddress, attachVolume, type Ec2Parts } from './ec2.ts';
-import { deviceOf, ensureFileSystem, ensureMounted } from './file-system.ts';
+import { associateAddress, attachVolume, type Ec2Deps } from './ec2.ts';
+import { ensureFileSystem, ensureMounted, waitForDevice } from './file-system.ts';
 import type { MachineIdentity } from './metadata.ts';
 import { writeOrigin } from './origin.ts';
 
-const POLL_EVERY_MS = 2000;
+const POLL_INTERVAL_MS = 2000;
 
-interface AttachParts extends Ec2Parts {
+interface AttachDeps extends Ec2Deps {
   readonly machine: MachineIdentity;
   /** The directory that lists block devices by serial number. */
   readonly devicesFolder: string;
@@ -22,15 +22,15 @@ interface AttachParts extends Ec2Parts {
  * It is idempotent and can run at every boot or after a failure.
  * @throws AttachError
  */
-export async function attach(parts: AttachParts, config: AttachConfig): Promise<void> {
-  const { ec2, log, devicesFolder, now, pollEveryMs = POLL_EVERY_MS } = parts;
-  const { instanceId, zone } = parts.machine;
+export async function attach(deps: AttachDeps, config: AttachConfig): Promise<void> {
+  const { ec2, log, devicesFolder, now, pollEveryMs = POLL_INTERVAL_MS } = deps;
+  const { instanceId, zone } = deps.machine;
   const pollOptions = { endsAt: now() + config.ATTACH_WAIT_MS_MAX, pollEveryMs, now };
 
-  const asked = { tag: config.ATTACH_VOLUME_TAG, zone, instanceId };
-  const { id: volumeId, snapshotId } = await attachVolume({ ec2, log }, asked, pollOptions);
+  const target = { tag: config.ATTACH_VOLUME_TAG, zone, instanceId };
+  const { id: volumeId, snapshotId } = await attachVolume({ ec2, log }, target, pollOptions);
   log.info({ volumeId }, 'volume attached');
-  const device = await deviceOf(volumeId, devicesFolder, pollOptions);
+  const device = await waitForDevice(volumeId, devicesFolder, pollOptions);
   log.info({ volumeId, device }, 'device found');
   const made = await ensureFileSystem(device);
   log.info({ device, made }, 'file system ready');

@@ -39,24 +39,24 @@ type AttachStep =
  * Returns the only tagged resource in the instance's zone.
  * @throws AttachError if there is none, or if there are several: an operator must decide which one holds the data.
  */
-export function attachableInZone<One extends Attachable>(
+export function findAttachableInZone<One extends Attachable>(
   tagged: readonly One[],
   { kind, tag, zone }: { kind: AttachableKind; tag: Tag; zone: string },
 ): One {
-  const living = tagged.filter(({ state }) => state !== 'deleting' && state !== 'deleted');
-  const here = living.filter((one) => one.zone === zone);
-  const [own, ...others] = here;
-  const wanted = `expected one ${kind.name} with the tag ${tag.key}=${tag.value} in zone ${zone}`;
+  const active = tagged.filter(({ state }) => state !== 'deleting' && state !== 'deleted');
+  const inZone = active.filter((one) => one.zone === zone);
+  const [own, ...others] = inZone;
+  const expectation = `expected one ${kind.name} with the tag ${tag.key}=${tag.value} in zone ${zone}`;
   if (own === undefined) {
-    const elsewhere = living.map((one) => `${one.id} in ${one.zone}`).join(', ');
+    const elsewhere = active.map((one) => `${one.id} in ${one.zone}`).join(', ');
     throw new AttachError(
       kind.notFound,
-      `${wanted}, found none${elsewhere === '' ? '' : `; other zones have ${elsewhere}`}`,
+      `${expectation}, found none${elsewhere === '' ? '' : `; other zones have ${elsewhere}`}`,
     );
   }
   if (others.length > 0) {
-    const ids = here.map(({ id }) => id).join(', ');
-    throw new AttachError(kind.ambiguous, `${wanted}, found ${here.length}: ${ids}`);
+    const ids = inZone.map(({ id }) => id).join(', ');
+    throw new AttachError(kind.ambiguous, `${expectation}, found ${inZone.length}: ${ids}`);
   }
   return own;
 }
@@ -69,11 +69,11 @@ export function nextAttachStep(
   { state, attachments }: Pick<Attachable, 'state' | 'attachments'>,
   instanceId: string,
 ): AttachStep {
-  const living = attachments.filter((attachment) => attachment.state !== 'detached');
-  const foreign = living.find(({ holder }) => holder !== instanceId);
+  const active = attachments.filter((attachment) => attachment.state !== 'detached');
+  const foreign = active.find(({ holder }) => holder !== instanceId);
   if (foreign !== undefined)
     return { step: 'wait', why: `in use by ${foreign.holder ?? 'an unknown owner'} (${foreign.state})` };
-  const [own] = living;
+  const [own] = active;
   if (own?.state === 'attached') return { step: 'use' };
   if (own !== undefined) return { step: 'wait', why: `the attachment to this instance is ${own.state}` };
   return state === 'available' ? { step: 'attach' } : { step: 'wait', why: `the state is ${state}` };

@@ -12,17 +12,17 @@ import {
 import type { Log } from '../platform/log.ts';
 import type { LogFields } from '../platform/log-fields.ts';
 import { AttachError } from './attach-error.ts';
-import { type Attachable, type AttachableKind, attachableInZone, nextAttachStep } from './attachable.ts';
+import { type Attachable, type AttachableKind, findAttachableInZone, nextAttachStep } from './attachable.ts';
 import { type PollOptions, pollUntil } from './poll.ts';
 
-const CALL_MS_MAX = 15_000;
+const CALL_TIMEOUT_MS = 15_000;
 /** EC2 requires a device name, but Nitro instances ignore it. The device is located by volume ID instead. */
 const DEVICE_NAME = '/dev/sdf';
 /**
  * These errors mean that another instance attached the resource first, or that EC2 does not yet list this instance as
  * running.
  */
-const NOT_YET = ['VolumeInUse', 'InvalidNetworkInterface.InUse', 'IncorrectState', 'IncorrectInstanceState'];
+const RETRYABLE_ERRORS = ['VolumeInUse', 'InvalidNetworkInterface.InUse', 'IncorrectState', 'IncorrectInstanceState'];
 
 const VOLUME: AttachableKind = {
   name: 'volume',
@@ -38,7 +38,7 @@ export interface Tag {
   readonly value: string;
 }
 
-export interface Ec2Parts {
+export interface Ec2Deps {
   readonly ec2: EC2Client;
   readonly log: Log;
 }
@@ -57,7 +57,7 @@ interface AttachMethods<One extends Attachable> {
   readonly describe: () => Promise<readonly One[]>;
   /** Throws if the resource must not be attached. @default - no check */
   readonly check?: (one: One) => void;
-  readonly attach: (one: One, limits: CallLimits) => Promise<unknown>;
+  readonly attach: (one: One, limits: CallOptions) => Promise<unknown>;
 }
 
 interface AttachableVolume extends Attachable {
@@ -65,7 +65,7 @@ interface AttachableVolume extends Attachable {
   readonly snapshotId: string | undefined;
 }
 
-interface CallLimits {
+interface CallOptions {
   readonly abortSignal: AbortSignal;
 }
 
@@ -74,19 +74,19 @@ interface CallLimits {
  * @throws AttachError VOLUME_NOT_FOUND, VOLUME_AMBIGUOUS, EC2_REFUSED, or VOLUME_NOT_ATTACHED with the current owner.
  */
 export async function attachVolume(
-  parts: Ec2Parts,
+  deps: Ec2Deps,
   wanted: AttachTarget,
   pollOptions: PollOptions,
 ): Promise<AttachableVolume> {
-  const { ec2 } = parts;
+  const { ec2 } = deps;
   const describe = async () => {
     const command = new DescribeVolumesCommand({ Filters: [tagFilter(wanted.tag)] });
-    const { Volumes = [] } = await ask('DescribeVolumes', (limits) => ec2.send(command, limits));
+    const { Volumes = [] } = await callEc2('DescribeVolumes', (limits) => ec2.send(command, limits));
     return Volumes.map(attachableVolume);
   };
-  const attach = ({ id }: Attachable, limits: CallLimits) =>
+  const attach = ({ id }: Attachable, limits: CallOptions) =>
     ec2.send(new AttachVolumeCommand({ VolumeId: id, InstanceId: wanted.instanceId, Device: DEVICE_NAME }), limits);
-  return attachOwn(parts, { kind: VOLUME, describe, attach }, wanted, pollOptions);
+  return attachWhenFree(deps, { kind: VOLUME, describe, attach }, wanted, pollOptions);
 }
 
 function attachableVolume({
@@ -106,22 +106,22 @@ function attachableVolume({
  * @returns the attached resource.
  * @throws AttachError with one of the codes in `kind`, or EC2_REFUSED.
  */
-export async function attachOwn<One extends Attachable>(
-  { log }: Pick<Ec2Parts, 'log'>,
+export async function attachWhenFree<One extends Attachable>(
+  { log }: Pick<Ec2Deps, 'log'>,
   { kind, describe, check, attach }: AttachMethods<One>,
   { tag, zone, instanceId }: AttachTarget,
   pollOptions: PollOptions,
 ): Promise<One> {
   let last = { id: '', why: '' };
   const attached = await pollUntil(pollOptions, async () => {
-    const own = attachableInZone(await describe(), { kind, tag, zone });
-    check?.(own);
-    const next = nextAttachStep(own, instanceId);
-    if (next.step === 'use') return own;
-    const why = next.step === 'wait' ? next.why : await tryToAttach(kind, (limits) => attach(own, limits));
-    const id: LogFields = { [kind.idName]: own.id };
+    const resource = findAttachableInZone(await describe(), { kind, tag, zone });
+    check?.(resource);
+    const next = nextAttachStep(resource, instanceId);
+    if (next.step === 'use') return resource;
+    const why = next.step === 'wait' ? next.why : await tryToAttach(kind, (limits) => attach(resource, limits));
+    const id: LogFields = { [kind.idName]: resource.id };
     if (why !== last.why) log.info({ ...id, reason: why }, `waiting for the ${kind.name}`);
-    last = { id: own.id, why };
+    last = { id: resource.id, why };
     return undefined;
   });
   if (attached !== undefined) return attached;
@@ -131,14 +131,14 @@ export async function attachOwn<One extends Attachable>(
 /** Requests the attachment and returns the reason to keep polling. */
 async function tryToAttach(
   { attachAction }: AttachableKind,
-  attach: (limits: CallLimits) => Promise<unknown>,
+  attach: (limits: CallOptions) => Promise<unknown>,
 ): Promise<string> {
   try {
-    await ask(attachAction, attach);
+    await callEc2(attachAction, attach);
     return 'attachment requested';
   } catch (error) {
     const cause = error instanceof AttachError ? error.cause : undefined;
-    if (cause instanceof Error && NOT_YET.includes(cause.name)) return `${cause.name}: ${cause.message}`;
+    if (cause instanceof Error && RETRYABLE_ERRORS.includes(cause.name)) return `${cause.name}: ${cause.message}`;
     throw error;
   }
 }
@@ -150,20 +150,20 @@ async function tryToAttach(
  * @throws AttachError ADDRESS_NOT_FOUND, ADDRESS_AMBIGUOUS, EC2_REFUSED.
  */
 export async function associateAddress(
-  { ec2 }: Pick<Ec2Parts, 'ec2'>,
+  { ec2 }: Pick<Ec2Deps, 'ec2'>,
   { tag, instanceId }: { tag: Tag; instanceId: string },
 ): Promise<string> {
   const describe = new DescribeAddressesCommand({ Filters: [tagFilter(tag)] });
-  const { Addresses = [] } = await ask('DescribeAddresses', (limits) => ec2.send(describe, limits));
-  const { AllocationId, PublicIp, InstanceId } = theAddress(Addresses, tag);
+  const { Addresses = [] } = await callEc2('DescribeAddresses', (limits) => ec2.send(describe, limits));
+  const { AllocationId, PublicIp, InstanceId } = onlyAddress(Addresses, tag);
   if (InstanceId !== instanceId) {
     const command = new AssociateAddressCommand({ AllocationId, InstanceId: instanceId, AllowReassociation: true });
-    await ask('AssociateAddress', (limits) => ec2.send(command, limits));
+    await callEc2('AssociateAddress', (limits) => ec2.send(command, limits));
   }
   return PublicIp ?? '';
 }
 
-function theAddress(tagged: readonly Address[], tag: Tag): Address {
+function onlyAddress(tagged: readonly Address[], tag: Tag): Address {
   const [address, ...others] = tagged;
   const wanted = `expected one Elastic IP with the tag ${tag.key}=${tag.value}`;
   if (address === undefined) throw new AttachError('ADDRESS_NOT_FOUND', `${wanted}, found none`);
@@ -180,11 +180,11 @@ export function tagFilter({ key, value }: Tag) {
 }
 
 /** Calls EC2 with a timeout. @throws AttachError EC2_REFUSED. */
-export async function ask<Answer>(what: string, send: (limits: CallLimits) => Promise<Answer>): Promise<Answer> {
+export async function callEc2<Answer>(action: string, send: (limits: CallOptions) => Promise<Answer>): Promise<Answer> {
   try {
-    return await send({ abortSignal: AbortSignal.timeout(CALL_MS_MAX) });
+    return await send({ abortSignal: AbortSignal.timeout(CALL_TIMEOUT_MS) });
   } catch (cause) {
     const why = cause instanceof Error ? `${cause.name}: ${cause.message}` : String(cause);
-    throw new AttachError('EC2_REFUSED', `EC2 call ${what} failed: ${why}`, { cause });
+    throw new AttachError('EC2_REFUSED', `EC2 call ${action} failed: ${why}`, { cause });
   }
 }

@@ -24,7 +24,7 @@ const EXIT_NOTHING_FOUND = 2;
 const EXIT_NOT_MOUNTED = 1;
 /** Exists if the system was booted with systemd. @see sd_booted(3) */
 const SYSTEMD_FOLDER = '/run/systemd/system';
-const OUTSIDE_AND_WAIT = ['--quiet', '--collect', '--pipe', '--wait'];
+const SYSTEMD_RUN_OPTIONS = ['--quiet', '--collect', '--pipe', '--wait'];
 
 /** The `blkid` fields of a device, such as TYPE and PTTYPE. Empty if the device has no signature. */
 type Signatures = Readonly<Record<string, string>>;
@@ -34,7 +34,11 @@ type Signatures = Readonly<Record<string, string>>;
  * @returns the device path, for example /dev/nvme1n1.
  * @throws AttachError DEVICE_MISSING.
  */
-export async function deviceOf(volumeId: string, devicesFolder: string, pollOptions: PollOptions): Promise<string> {
+export async function waitForDevice(
+  volumeId: string,
+  devicesFolder: string,
+  pollOptions: PollOptions,
+): Promise<string> {
   // An EBS volume's serial number is its id without the hyphen.
   const link = join(devicesFolder, `nvme-Amazon_Elastic_Block_Store_${volumeId.replace('-', '')}`);
   const device = await pollUntil(pollOptions, () => realpath(link).catch(() => undefined));
@@ -109,7 +113,7 @@ export async function ensureMounted(device: string, mountPoint: string): Promise
  */
 async function mount(device: string, mountPoint: string): Promise<void> {
   const parameters = ['--types', FILE_SYSTEM, '--options', MOUNT_OPTIONS, device, mountPoint];
-  if (existsSync(SYSTEMD_FOLDER)) await command('systemd-run', [...OUTSIDE_AND_WAIT, 'mount', ...parameters]);
+  if (existsSync(SYSTEMD_FOLDER)) await command('systemd-run', [...SYSTEMD_RUN_OPTIONS, 'mount', ...parameters]);
   else await command('mount', parameters);
 }
 

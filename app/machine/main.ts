@@ -6,7 +6,7 @@ import { readLogAgentConfig } from '../log-agent/config.ts';
 import { LOG_FOLDERS } from '../log-agent/folders.ts';
 import { waitUntilSent } from '../log-agent/last-lines.ts';
 import { prepareLogAgent } from '../log-agent/prepare.ts';
-import { endStalledAgent } from '../log-agent/stalled-agent.ts';
+import { restartStalledAgent } from '../log-agent/stalled-agent.ts';
 import { ConfigError } from '../platform/config.ts';
 import { EXIT_CONFIG } from '../platform/lifecycle.ts';
 import { createLogger } from '../platform/log.ts';
@@ -67,7 +67,7 @@ async function runSendLastLines(): Promise<void> {
 async function runCleanLogs(): Promise<void> {
   const hasAgent = process.env['LOG_AGENT_ROUTERS'] !== undefined;
   await cleanLogs({ folders: LOG_FOLDERS, log, now: Date.now, hasAgent });
-  if (hasAgent) await endStalledAgent({ folders: LOG_FOLDERS, log, now: Date.now });
+  if (hasAgent) await restartStalledAgent({ folders: LOG_FOLDERS, log, now: Date.now });
 }
 
 function fail(error: unknown): void {

@@ -5,7 +5,7 @@ import { AttachError } from './attach-error.ts';
 
 /** The default endpoint. AWS_EC2_METADATA_SERVICE_ENDPOINT overrides it, as in the AWS SDK. */
 const METADATA_URL = 'http://169.254.169.254';
-const METADATA_MS_MAX = 5000;
+const METADATA_TIMEOUT_MS = 5000;
 const TOKEN_SECONDS = '60';
 
 export interface MachineIdentity {
@@ -20,12 +20,15 @@ export interface MachineIdentity {
  */
 export async function readMachineIdentity(environment: Environment): Promise<MachineIdentity> {
   const read = await openMetadata(environment);
-  const given = async (name: string) => {
+  const readRequired = async (name: string) => {
     const value = await read(name);
     if (value === undefined) throw unavailable(`no value for ${name}`);
     return value;
   };
-  const [instanceId, zone] = await Promise.all([given('instance-id'), given('placement/availability-zone')]);
+  const [instanceId, zone] = await Promise.all([
+    readRequired('instance-id'),
+    readRequired('placement/availability-zone'),
+  ]);
   if (!/^i-[0-9a-f]{8,32}$/.test(instanceId)) throw unavailable(`invalid instance ID "${instanceId.slice(0, 64)}"`);
   if (!/^[a-z0-9-]{1,64}$/.test(zone)) throw unavailable(`invalid zone name "${zone.slice(0, 64)}"`);
   return { instanceId, zone };
@@ -51,13 +54,13 @@ export async function readSubnetOf(environment: Environment, macAddress: string)
 async function openMetadata(environment: Environment): Promise<(name: string) => Promise<string | undefined>> {
   const url = environment['AWS_EC2_METADATA_SERVICE_ENDPOINT'] ?? METADATA_URL;
   const lifetime = { 'x-aws-ec2-metadata-token-ttl-seconds': TOKEN_SECONDS };
-  const token = await ask(url, '/latest/api/token', { method: 'PUT', headers: lifetime });
+  const token = await fetchMetadata(url, '/latest/api/token', { method: 'PUT', headers: lifetime });
   if (token === undefined) throw unavailable('no session token was returned');
-  return (name) => ask(url, `/latest/meta-data/${name}`, { headers: { 'x-aws-ec2-metadata-token': token } });
+  return (name) => fetchMetadata(url, `/latest/meta-data/${name}`, { headers: { 'x-aws-ec2-metadata-token': token } });
 }
 
-async function ask(url: string, path: string, init: RequestInit): Promise<string | undefined> {
-  const signal = AbortSignal.timeout(METADATA_MS_MAX);
+async function fetchMetadata(url: string, path: string, init: RequestInit): Promise<string | undefined> {
+  const signal = AbortSignal.timeout(METADATA_TIMEOUT_MS);
   const response = await fetch(`${url}${path}`, { ...init, signal, redirect: 'error' }).catch((cause: unknown) => {
     throw unavailable(`no response to ${path}`, { cause });
   });

@@ -10,16 +10,16 @@ import * as z from 'zod';
 const originSchema = z.object({ volumeId: z.string(), snapshotId: z.string() });
 type Origin = z.infer<typeof originSchema>;
 
-const fileOf = (mountPoint: string) => `${mountPoint}.origin`;
+const originFile = (mountPoint: string) => `${mountPoint}.origin`;
 
 export async function writeOrigin(mountPoint: string, origin: Origin): Promise<void> {
-  await writeFile(fileOf(mountPoint), JSON.stringify(origin), { flush: true });
+  await writeFile(originFile(mountPoint), JSON.stringify(origin), { flush: true });
   // Root writes the file, and the service's user must be able to read it.
-  await chmod(fileOf(mountPoint), 0o644);
+  await chmod(originFile(mountPoint), 0o644);
 }
 
 /** @returns undefined if the volume was not created from a snapshot. */
 export async function readOrigin(mountPoint: string): Promise<Origin | undefined> {
-  const file = fileOf(mountPoint);
+  const file = originFile(mountPoint);
   return existsSync(file) ? originSchema.parse(JSON.parse(await readFile(file, 'utf8'))) : undefined;
 }

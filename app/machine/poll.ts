@@ -10,14 +10,14 @@ export interface PollOptions {
 }
 
 /** Polls until the callback returns a value. @returns that value, or undefined after the deadline. */
-export async function pollUntil<Seen>(
+export async function pollUntil<Result>(
   { endsAt, pollEveryMs, now }: PollOptions,
-  look: () => Promise<Seen | undefined>,
-): Promise<Seen | undefined> {
+  check: () => Promise<Result | undefined>,
+): Promise<Result | undefined> {
   for (;;) {
     const leftMs = endsAt - now();
-    const seen = await look();
-    if (seen !== undefined || leftMs <= 0) return seen;
+    const result = await check();
+    if (result !== undefined || leftMs <= 0) return result;
     await sleep(Math.min(pollEveryMs, leftMs));
   }
 }

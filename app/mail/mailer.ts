@@ -8,12 +8,12 @@ import { type MailSettings, type RenderedMail, renderMail } from './render.ts';
  * Can be long, because no API request waits for it. Must be shorter than the queue's first retry delay to avoid
  * duplicates.
  */
-const SEND_MS_MAX = 200_000;
+const SEND_TIMEOUT_MS = 200_000;
 /** Limits on concurrent and queued sends. */
 const SENDS_MAX = 10;
 const SENDS_WAITING_MAX = 1000;
 /** Characters that could split one address into several. Sign-up also rejects them. */
-const NOT_ONE_ADDRESS = /[\s,;:<>()"[\]\\]|\p{C}/u;
+const ADDRESS_SEPARATORS = /[\s,;:<>()"[\]\\]|\p{C}/u;
 
 /** An email could not be sent. The message never contains an address. */
 export class MailFailed extends Error {
@@ -53,13 +53,13 @@ export interface Mailer {
 }
 
 export function openMailer({ transport, ...settings }: MailSettings & { transport: MailTransport }): Mailer {
-  const queue = createWorkQueue({ runningMax: SENDS_MAX, waitingMax: SENDS_WAITING_MAX, waitMsMax: SEND_MS_MAX });
+  const queue = createWorkQueue({ runningMax: SENDS_MAX, waitingMax: SENDS_WAITING_MAX, waitMsMax: SEND_TIMEOUT_MS });
   return {
     send: async (mail, id) => {
       const rendered = renderMail(mail, { ...settings, id });
-      if (NOT_ONE_ADDRESS.test(rendered.to))
+      if (ADDRESS_SEPARATORS.test(rendered.to))
         throw new MailFailed('the recipient is not a single address', { fault: 'address' });
-      const signal = AbortSignal.timeout(SEND_MS_MAX);
+      const signal = AbortSignal.timeout(SEND_TIMEOUT_MS);
       try {
         await queue.run(() => transport.send(rendered, signal), signal);
       } catch (error) {

@@ -80,16 +80,20 @@ function linksOf(mail: Mail, settings: MailSettings): readonly [string, string, 
 function mailLink(mail: Mail, { contentUrl, syncUrl }: MailSettings): string {
   switch (mail.kind) {
     case 'verify-email':
-      return withQuery(`${contentUrl}/v1/verify_email`, { uid: mail.uid, code: mail.code, ...carried(mail.context) });
+      return withQuery(`${contentUrl}/v1/verify_email`, {
+        uid: mail.uid,
+        code: mail.code,
+        ...linkParameters(mail.context),
+      });
     case 'unlock-account':
       return withQuery(`${contentUrl}/v1/complete_unlock_account`, {
         uid: mail.uid,
         code: mail.code,
-        ...carried(mail.context),
+        ...linkParameters(mail.context),
       });
     case 'reset-password': {
       const { token, code, to: email, context } = mail;
-      return withQuery(`${contentUrl}/v1/complete_reset_password`, { token, code, email, ...carried(context) });
+      return withQuery(`${contentUrl}/v1/complete_reset_password`, { token, code, email, ...linkParameters(context) });
     }
     case 'email-verified':
       return withQuery(syncUrl, { utm_source: 'email', utm_medium: 'email', utm_campaign: 'fx-account-verified' });
@@ -99,12 +103,12 @@ function mailLink(mail: Mail, { contentUrl, syncUrl }: MailSettings): string {
   }
 }
 
-function carried({ service, redirectTo, resume }: MailContext) {
+function linkParameters({ service, redirectTo, resume }: MailContext) {
   return { service, redirectTo, resume };
 }
 
-function withQuery(url: string, members: Readonly<Record<string, string | undefined>>): string {
-  const given = Object.entries(members).filter((entry): entry is [string, string] => entry[1] !== undefined);
+function withQuery(url: string, parameters: Readonly<Record<string, string | undefined>>): string {
+  const given = Object.entries(parameters).filter((entry): entry is [string, string] => entry[1] !== undefined);
   return `${url}?${new URLSearchParams(given)}`;
 }
 

@@ -5,10 +5,10 @@ import { MailFailed, type MailTransport, messageOf } from './mailer.ts';
 
 const ATTEMPTS_MAX = 2;
 /** Per-attempt timeouts. Without them the SDK would hang on a dead connection instead of retrying on a new one. */
-const CONNECT_MS_MAX = 10_000;
-const ATTEMPT_MS_MAX = 60_000;
+const CONNECT_TIMEOUT_MS = 10_000;
+const ATTEMPT_TIMEOUT_MS = 60_000;
 /** SES errors that affect a single message. All others are treated as server failures. */
-const OF_THIS_MAIL = ['BadRequestException', 'MessageRejected'];
+const PER_MESSAGE_ERRORS = ['BadRequestException', 'MessageRejected'];
 
 interface SesOptions {
   readonly region: string;
@@ -22,7 +22,7 @@ interface SesOptions {
 export async function openSesTransport({
   region,
   configurationSet,
-  attemptMsMax = ATTEMPT_MS_MAX,
+  attemptMsMax = ATTEMPT_TIMEOUT_MS,
 }: SesOptions): Promise<MailTransport> {
   // Imported lazily, because the SDK uses more memory than the rest of a small service.
   const { default: ses } = await import('@aws-sdk/client-sesv2');
@@ -31,13 +31,13 @@ export async function openSesTransport({
     region,
     maxAttempts: ATTEMPTS_MAX,
     requestHandler: {
-      connectionTimeout: CONNECT_MS_MAX,
+      connectionTimeout: CONNECT_TIMEOUT_MS,
       requestTimeout: attemptMsMax,
       throwOnRequestTimeout: true,
     },
   });
   /** nodemailer never aborts a request that has started, so pass the signal to the SDK directly. */
-  const transportUntil = (signal: AbortSignal) => {
+  const abortableTransport = (signal: AbortSignal) => {
     const send = (command: unknown) =>
       sesClient.send(command as InstanceType<typeof SendEmailCommand>, { abortSignal: signal });
     return createTransport({ SES: { sesClient: { send }, SendEmailCommand } });
@@ -46,11 +46,11 @@ export async function openSesTransport({
   return {
     send: async (mail, signal) => {
       try {
-        await transportUntil(signal).sendMail({ ...messageOf(mail), ...sesOptions, signal });
+        await abortableTransport(signal).sendMail({ ...messageOf(mail), ...sesOptions, signal });
       } catch (error) {
         // Use only the error's name, because its message may contain the recipient.
         const { name } = error as Error;
-        const fault = OF_THIS_MAIL.includes(name) ? 'mail' : 'server';
+        const fault = PER_MESSAGE_ERRORS.includes(name) ? 'mail' : 'server';
         throw new MailFailed(`the mail transport failed: ${name}`, { fault });
       }
     },

@@ -8,7 +8,7 @@ import { MailFailed, type MailTransport, messageOf } from './mailer.ts';
 import type { smtpLogin } from './smtp-login.ts';
 
 /** Generous, because some servers delay their greeting to unknown clients and scan a message before accepting it. */
-const STEP_MS_MAX = 60_000;
+const SMTP_TIMEOUT_MS = 60_000;
 const CONNECTIONS_MAX = 5;
 /** The standard port for implicit TLS. */
 const TLS_PORT = 465;
@@ -45,9 +45,9 @@ export function openSmtpTransport(options: SmtpOptions): MailTransport {
     ...(!tls && isLoopback(host) ? { tls: { rejectUnauthorized: false } } : {}),
     ...(login === undefined ? {} : { auth: { user: login.username, pass: login.password } }),
     maxConnections: CONNECTIONS_MAX,
-    connectionTimeout: STEP_MS_MAX,
-    greetingTimeout: STEP_MS_MAX,
-    socketTimeout: STEP_MS_MAX,
+    connectionTimeout: SMTP_TIMEOUT_MS,
+    greetingTimeout: SMTP_TIMEOUT_MS,
+    socketTimeout: SMTP_TIMEOUT_MS,
     disableFileAccess: true,
     disableUrlAccess: true,
   });
@@ -81,18 +81,20 @@ const NO_SUCH_ADDRESS = /^5\d\d[ -]5\.1\.[1236]\b/;
  * recipient.
  */
 function failureOf({ code, originalCode, response = '', responseCode, command = '' }: SmtpError, server: string) {
-  const certificate = certificateFault(originalCode ?? code, server);
+  const certificate = describeCertificateError(originalCode ?? code, server);
   const kind = [originalCode ?? code, command.split(' ')[0], responseCode].filter(Boolean).join(' ');
   const message = `the mail transport failed: ${certificate ?? `${server} ${kind}`}`;
-  const isOfMail = command === 'RCPT TO' || command === 'DATA';
-  return new MailFailed(message, { fault: !isOfMail ? 'server' : NO_SUCH_ADDRESS.test(response) ? 'address' : 'mail' });
+  const isMessageError = command === 'RCPT TO' || command === 'DATA';
+  return new MailFailed(message, {
+    fault: !isMessageError ? 'server' : NO_SUCH_ADDRESS.test(response) ? 'address' : 'mail',
+  });
 }
 
 const UNTRUSTED = 'is not signed by a trusted CA: set NODE_EXTRA_CA_CERTS to the CA certificate file';
-const OTHER_NAME = 'does not match the host name: connect with a name that it lists';
+const NAME_MISMATCH = 'does not match the host name: connect with a name that it lists';
 
 /** Explanations of certificate errors, keyed by Node or OpenSSL error code. */
-const CERTIFICATE_FAULTS: Readonly<Record<string, string>> = {
+const CERTIFICATE_ERRORS: Readonly<Record<string, string>> = {
   DEPTH_ZERO_SELF_SIGNED_CERT: UNTRUSTED,
   SELF_SIGNED_CERT_IN_CHAIN: UNTRUSTED,
   UNABLE_TO_GET_ISSUER_CERT: UNTRUSTED,
@@ -100,11 +102,11 @@ const CERTIFICATE_FAULTS: Readonly<Record<string, string>> = {
   UNABLE_TO_VERIFY_LEAF_SIGNATURE: UNTRUSTED,
   CERT_HAS_EXPIRED: 'has expired: renew it',
   CERT_NOT_YET_VALID: 'is not valid yet: check the system clocks',
-  ERR_TLS_CERT_ALTNAME_INVALID: OTHER_NAME,
+  ERR_TLS_CERT_ALTNAME_INVALID: NAME_MISMATCH,
 };
 
 /** @returns undefined for a code that is not about a certificate */
-function certificateFault(code: string | undefined, server: string): string | undefined {
-  const fault = code === undefined ? undefined : CERTIFICATE_FAULTS[code];
+function describeCertificateError(code: string | undefined, server: string): string | undefined {
+  const fault = code === undefined ? undefined : CERTIFICATE_ERRORS[code];
   return fault && `the certificate of ${server} ${fault} (${code})`;
 }

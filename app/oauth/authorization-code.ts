@@ -40,7 +40,7 @@ export function parseStoredGrant(text: string | null): StoredGrant {
 }
 
 /** @returns the reason that the client cannot redeem the code, or undefined if it can. */
-export function refusalOfRedemption(
+export function checkRedemption(
   { clientId, codeChallenge }: CodeGrant,
   redeemer: { readonly clientId: string; readonly codeVerifier: string },
 ): 'wrong-client' | 'wrong-verifier' | undefined {

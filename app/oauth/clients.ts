@@ -28,12 +28,9 @@ const CLIENT = z.strictObject({
   /** 16 hex characters, as clients send them. */
   id: z.string().regex(/^[0-9a-f]{16}$/, { error: '16 hex characters' }),
   name: z.string().min(1).max(64),
-  redirectUri: z
-    .string()
-    .max(512)
-    .refine(isRedirectUri, {
-      error: 'an https URL without a fragment, an http URL on localhost, or a custom app scheme',
-    }),
+  redirectUri: z.string().max(512).refine(isRedirectUri, {
+    error: 'an https URL without a fragment, an http URL on localhost, or a custom app scheme',
+  }),
   scope: scopeList,
   /**
    * Marks a client that signs in to the account itself. It can exchange a session directly for access tokens, and
@@ -58,7 +55,7 @@ const browser = (id: string, name: string, { sync = SYNC_SCOPE } = {}): OAuthCli
 });
 
 /** These client ids are hard-coded in Firefox. */
-const FIREFOXES: readonly OAuthClient[] = [
+const FIREFOX_CLIENTS: readonly OAuthClient[] = [
   browser('5882386c6d801776', 'Firefox'),
   browser('a2270f727f45f648', 'Firefox for Android'),
   browser('1b1a3e44c54fbb58', 'Firefox for iOS'),
@@ -67,7 +64,7 @@ const FIREFOXES: readonly OAuthClient[] = [
 /**
  * Other built-in clients. An operator may have configured one before it was built in, so configuration overrides these.
  */
-const OTHERS: readonly OAuthClient[] = [
+const OTHER_CLIENTS: readonly OAuthClient[] = [
   // A discontinued password manager, whose id is still used by non-browser Sync clients.
   browser('e7ce535d93522896', 'Firefox Lockwise'),
   browser(THUNDERBIRD_ID, 'Thunderbird', { sync: THUNDERBIRD_SYNC_SCOPE }),
@@ -81,11 +78,11 @@ export const addedClients = z
     const listed = z.array(CLIENT).max(CLIENTS_MAX).safeParse(parseJson(text));
     if (listed.success && areDistinct(listed.data)) return listed.data;
     const { issues = [] } = listed.error ?? {};
-    const faults = issues.map(({ path, message }) => `${path.join('.') || 'the list'}: ${message}`);
+    const errors = issues.map(({ path, message }) => `${path.join('.') || 'the list'}: ${message}`);
     context.issues.push({
       code: 'custom',
       input: text,
-      message: `a JSON list of clients, each with a unique id, a name, a redirectUri and a scope (${faults.join('; ') || 'duplicate id'})`,
+      message: `a JSON list of clients, each with a unique id, a name, a redirectUri and a scope (${errors.join('; ') || 'duplicate id'})`,
     });
     return z.NEVER;
   });
@@ -94,13 +91,13 @@ export type OAuthClients = ReadonlyMap<string, OAuthClient>;
 
 /** All clients, by id. */
 export function allClients(added: readonly AddedClient[]): OAuthClients {
-  const known = new Map([...FIREFOXES, ...OTHERS].map((client) => [client.id, client]));
-  const own = added.map((client) => ({ ...client, isBrowser: client.isBrowser ?? known.has(client.id) }));
-  return new Map([...known, ...own.map((client) => [client.id, client] as const)]);
+  const known = new Map([...FIREFOX_CLIENTS, ...OTHER_CLIENTS].map((client) => [client.id, client]));
+  const configured = added.map((client) => ({ ...client, isBrowser: client.isBrowser ?? known.has(client.id) }));
+  return new Map([...known, ...configured.map((client) => [client.id, client] as const)]);
 }
 
 function areDistinct(added: readonly AddedClient[]): boolean {
-  const ids = [...FIREFOXES, ...added].map(({ id }) => id);
+  const ids = [...FIREFOX_CLIENTS, ...added].map(({ id }) => id);
   return new Set(ids).size === ids.length;
 }
 

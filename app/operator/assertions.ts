@@ -2,7 +2,7 @@
 
 import { Command, Option } from 'commander';
 import { FLAWS, type Flaw } from '../loadtest/flaws.ts';
-import { originOf, wholeUpTo } from './options.ts';
+import { integerUpTo, originOf } from './options.ts';
 
 const HOUR_MS = 3_600_000;
 const COUNT_MAX = 1_000_000;
@@ -25,10 +25,10 @@ export function assertionsCommand(): Command {
       '--key <secret>',
       'signing key, as file:PATH or secretsmanager:NAME (default: the test key that a box trusts)',
     )
-    .option('--count <number>', 'number of assertions', wholeUpTo(COUNT_MAX), 1)
+    .option('--count <number>', 'number of assertions', integerUpTo(COUNT_MAX), 1)
     .option('--known', 'use the fixed users user0, user1 and so on instead of new ones', false)
     .addOption(new Option('--flaw <kind>', 'generate invalid assertions with this defect').choices(FLAWS))
-    .option('--hours <number>', 'validity period', wholeUpTo(HOURS_MAX), 24)
+    .option('--hours <number>', 'validity period', integerUpTo(HOURS_MAX), 24)
     .addHelpText(
       'after',
       `\nTo try it here:\n  npm start -- --loadtest\n  curl -H "Authorization: BrowserID $(npx picl-idp assertions --audience http://127.0.0.1:9002)" http://127.0.0.1:9002/1.0/sync/1.5`,

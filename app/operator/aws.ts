@@ -3,19 +3,19 @@
 // Commands import SDK clients lazily and use the default export. In the release bundle, a dynamically imported CommonJS
 // package has no named exports.
 
-const CALL_MS_MAX = 30_000;
-const NO_ANSWER = `no response within ${CALL_MS_MAX / 1000} s`;
+const CALL_TIMEOUT_MS = 30_000;
+const TIMEOUT_MESSAGE = `no response within ${CALL_TIMEOUT_MS / 1000} s`;
 
 /** Returns request options that apply the timeout to one call. */
 export function bounded(): { readonly abortSignal: AbortSignal } {
-  return { abortSignal: AbortSignal.timeout(CALL_MS_MAX) };
+  return { abortSignal: AbortSignal.timeout(CALL_TIMEOUT_MS) };
 }
 
 /** Runs `use` with the client, then destroys the client. */
-export async function using<Client extends { destroy(): void }, Answer>(
+export async function using<Client extends { destroy(): void }, Result>(
   client: Client,
-  use: (client: Client) => Promise<Answer>,
-): Promise<Answer> {
+  use: (client: Client) => Promise<Result>,
+): Promise<Result> {
   try {
     return await use(client);
   } finally {
@@ -26,12 +26,12 @@ export async function using<Client extends { destroy(): void }, Answer>(
 /** Formats an AWS error as one line. */
 export function awsErrorText(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  return isTimeout(error) ? NO_ANSWER : `${error.name}: ${error.message.split('\n')[0]}`;
+  return isTimeout(error) ? TIMEOUT_MESSAGE : `${error.name}: ${error.message.split('\n')[0]}`;
 }
 
 /** Wraps the error of a failed AWS call, and mentions a timeout if that was the cause. */
-export function failed(what: string, cause: unknown): Error {
-  return new Error(isTimeout(cause) ? `${what}: ${NO_ANSWER}` : what, { cause });
+export function failed(message: string, cause: unknown): Error {
+  return new Error(isTimeout(cause) ? `${message}: ${TIMEOUT_MESSAGE}` : message, { cause });
 }
 
 /** The SDK reports a call that timed out as aborted, without the reason. */

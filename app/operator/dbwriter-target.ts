@@ -16,7 +16,7 @@ export interface TargetOptions {
   readonly contact?: Endpoint;
 }
 
-const CALL_MS_MAX = 20_000;
+const CALL_TIMEOUT_MS = 20_000;
 
 interface Target extends Pick<OperatorsFile, 'dbwriterUrl' | 'operatorSecret' | 'signingSecret'> {
   readonly contact?: Endpoint | undefined;
@@ -43,17 +43,17 @@ async function findTarget(options: TargetOptions): Promise<Target> {
  * Calls `run` with a dbwriter client, then closes the client.
  * @param run also receives the reference to the node secrets, or an empty string if none is configured.
  */
-export async function withDbwriters<Answer>(
+export async function withDbwriters<Result>(
   options: TargetOptions,
-  run: (writer: NodeWriter, signingSecret: string) => Promise<Answer>,
-): Promise<Answer> {
+  run: (writer: NodeWriter, signingSecret: string) => Promise<Result>,
+): Promise<Result> {
   const { dbwriterUrl: url, operatorSecret, signingSecret, contact } = await findTarget(options);
   const caller = createServiceCaller({
     url,
     secrets: await readPairSecrets(operatorSecret),
     connectionsMax: 4,
     callsMax: 16,
-    timeoutMs: CALL_MS_MAX,
+    timeoutMs: CALL_TIMEOUT_MS,
     contact,
   });
   try {

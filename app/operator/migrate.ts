@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { Command, Option } from 'commander';
 
-const NO_STORE = { file: ':memory:', readOnly: false };
+const EMPTY_DATABASE = { file: ':memory:', readOnly: false };
 
 interface MigrateOptions {
   readonly file: string;
@@ -30,9 +30,9 @@ async function runMigrate(options: MigrateOptions): Promise<void> {
   const { file, dryRun } = options;
   if (dryRun) {
     // A dry run must not create a missing file, so use an empty in-memory database instead.
-    const { database, close } = openSqlite(existsSync(file) ? { file, readOnly: true } : NO_STORE);
+    const { database, close } = openSqlite(existsSync(file) ? { file, readOnly: true } : EMPTY_DATABASE);
     await pendingMigrations(database)
-      .then((steps) => printSteps(steps, options))
+      .then((steps) => printMigrations(steps, options))
       .finally(close);
     return;
   }
@@ -42,14 +42,14 @@ async function runMigrate(options: MigrateOptions): Promise<void> {
   try {
     const { database, close } = openSqlite({ file, readOnly: false });
     await migrateToLatest(database)
-      .then((steps) => printSteps(steps, options))
+      .then((steps) => printMigrations(steps, options))
       .finally(close);
   } finally {
     unlock();
   }
 }
 
-function printSteps(steps: readonly string[], { file, dryRun, json }: MigrateOptions): void {
+function printMigrations(steps: readonly string[], { file, dryRun, json }: MigrateOptions): void {
   if (json) {
     console.log(JSON.stringify({ file, dryRun, steps }));
   } else if (steps.length === 0) {

@@ -8,7 +8,7 @@ export function jsonOption(): Option {
 }
 
 /** Returns a parser for an integer from 1 to `max`. */
-export function wholeUpTo(max: number): (text: string) => number {
+export function integerUpTo(max: number): (text: string) => number {
   return (text) => {
     if (/^[1-9]\d*$/.test(text) && Number(text) <= max) return Number(text);
     throw new InvalidArgumentError(`allowed: an integer from 1 to ${max}.`);
@@ -63,4 +63,4 @@ export type Output = Pick<Console, 'log' | 'error'>;
 /** Exit code of a command that succeeded. */
 export const EXIT_OK = 0;
 /** Exit code of a command that failed or found a problem. */
-export const EXIT_FAULT = 1;
+export const EXIT_FAILURE = 1;

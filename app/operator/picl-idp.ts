@@ -11,9 +11,9 @@ import { serviceCommands } from './commands.ts';
 import { keysCommand } from './keys/command.ts';
 
 /** Commands that read `regions/` or templates, which a release does not have. */
-const ELSEWHERE = ['cluster', 'ring', 'region', 'doctor', 'cost'];
+const CHECKOUT_ONLY_COMMANDS = ['cluster', 'ring', 'region', 'doctor', 'cost'];
 
-function elsewhere(name: string): Command {
+function unavailableCommand(name: string): Command {
   return new Command(name)
     .description('(requires a checkout or the installed package)')
     .helpOption(false)
@@ -28,5 +28,5 @@ function elsewhere(name: string): Command {
 
 await runCommandLine('Operates the service on this host: keys, schema, storage nodes and users.', [
   ...serviceCommands(keysCommand(), logsCommand()),
-  ...ELSEWHERE.map(elsewhere),
+  ...CHECKOUT_ONLY_COMMANDS.map(unavailableCommand),
 ]);

@@ -35,8 +35,8 @@ export function isPrivateAddress(address: string): boolean {
 }
 
 /** The well-known NAT64 prefix. @see RFC 6052 */
-const TRANSLATED = new BlockList();
-TRANSLATED.addSubnet('64:ff9b::', 96, 'ipv6');
+const NAT64 = new BlockList();
+NAT64.addSubnet('64:ff9b::', 96, 'ipv6');
 
 /**
  * Returns the rate limit key for a client address. An IPv4 address is used as is. An IPv6 address is reduced to its /64
@@ -47,10 +47,10 @@ export function clientNetwork(address: string): string {
   // Fast path: most addresses are IPv4, and `isIPv6` runs a large regular expression.
   if (!address.includes(':') || !isIPv6(address)) return address;
   // Canonicalize. An IPv4-mapped address comes out in dotted notation.
-  const spelt = new SocketAddress({ address: address.replace(/%.*$/, ''), family: 'ipv6' }).address;
-  if (spelt.startsWith('::ffff:') && spelt.includes('.')) return spelt.slice('::ffff:'.length);
-  if (isPrivateAddress(spelt) || TRANSLATED.check(spelt, 'ipv6')) return spelt;
-  const [before = [], after = []] = spelt.split('::').map((groups) => groups.split(':').filter(Boolean));
+  const canonical = new SocketAddress({ address: address.replace(/%.*$/, ''), family: 'ipv6' }).address;
+  if (canonical.startsWith('::ffff:') && canonical.includes('.')) return canonical.slice('::ffff:'.length);
+  if (isPrivateAddress(canonical) || NAT64.check(canonical, 'ipv6')) return canonical;
+  const [before = [], after = []] = canonical.split('::').map((groups) => groups.split(':').filter(Boolean));
   const zeros = Array<string>(8 - before.length - after.length).fill('0');
   return `${[...before, ...zeros, ...after].slice(0, 4).join(':')}::/64`;
 }
@@ -61,7 +61,7 @@ export function isLoopback(listenHost: string): boolean {
 }
 
 /** Returns the URL host for connecting locally to a server with this listen address, which may be a wildcard. */
-export function hostOnThisMachine(listenHost: string): string {
+export function localUrlHost(listenHost: string): string {
   const host = new URL(`http://${isIPv6(listenHost) ? `[${listenHost}]` : listenHost}`).hostname;
   // A server that listens on all IPv6 addresses can also be reached by IPv4.
   return host === '0.0.0.0' || host === '[::]' ? '127.0.0.1' : host;

@@ -9,24 +9,24 @@ class AskTimedOut extends Error {
  * Caches a function's result or error for `everyMs`. Callers wait at most `timeoutMs`, and a pending call is not
  * repeated until it times out.
  */
-export function once<Answer>(
+export function cachedCall<Result>(
   { everyMs, timeoutMs, now }: { everyMs: number; timeoutMs: number; now: () => number },
-  ask: () => Promise<Answer>,
-): () => Promise<Answer> {
-  let askedAt = Number.NEGATIVE_INFINITY;
-  let answer: Promise<Answer> | undefined;
+  call: () => Promise<Result>,
+): () => Promise<Result> {
+  let calledAt = Number.NEGATIVE_INFINITY;
+  let result: Promise<Result> | undefined;
   let settled = true;
   return () => {
-    if (answer === undefined || (settled && now() - askedAt >= everyMs)) {
-      askedAt = now();
+    if (result === undefined || (settled && now() - calledAt >= everyMs)) {
+      calledAt = now();
       settled = false;
-      answer = withTimeout(ask(), timeoutMs).finally(() => {
+      result = withTimeout(call(), timeoutMs).finally(() => {
         settled = true;
       });
       // Prevent an unhandled rejection. Callers still receive the error.
-      answer.catch(() => undefined);
+      result.catch(() => undefined);
     }
-    return answer;
+    return result;
   };
 }
 
@@ -34,13 +34,13 @@ export function once<Answer>(
  * Coalesces concurrent callers onto one call, and lets each wait at most `timeoutMs`. No new call starts until the
  * previous one settles, so a hung disk blocks at most one thread.
  */
-export function oneAtATime<Answer>(timeoutMs: number, ask: () => Promise<Answer>): () => Promise<Answer> {
-  let open: Promise<Answer> | undefined;
+export function singleFlight<Result>(timeoutMs: number, call: () => Promise<Result>): () => Promise<Result> {
+  let pending: Promise<Result> | undefined;
   return () => {
-    open ??= ask().finally(() => {
-      open = undefined;
+    pending ??= call().finally(() => {
+      pending = undefined;
     });
-    return withTimeout(open, timeoutMs);
+    return withTimeout(pending, timeoutMs);
   };
 }
 

@@ -1,19 +1,19 @@
 /** Supervises a child process: restarts it with backoff when it exits or fails to spawn. */
 
 import type { ChildProcess } from 'node:child_process';
-import { figures } from './figures.ts';
+import { processMetrics } from './figures.ts';
 import type { Log } from './log.ts';
 import type { LogFields } from './log-fields.ts';
 import { createRestartBackoff } from './restart-backoff.ts';
 
 /** A role may take 30 s to shut down, and gets SIGKILL shortly afterwards. */
-const STOP_MS_MAX = 32_000;
+const STOP_TIMEOUT_MS = 32_000;
 
 export interface Child {
   readonly name: string;
   pid(): number | undefined;
   /** Marks the next exit as expected, so that the process is not restarted. */
-  expectEnd(): void;
+  expectExit(): void;
   /** Stops the process and waits for it to exit. */
   stop(): Promise<void>;
 }
@@ -38,35 +38,35 @@ export function startChild(options: ChildOptions): Child {
   let stopped: Promise<void> | undefined;
   const backoff = createRestartBackoff();
 
-  const startAgain = () => {
+  const launch = () => {
     if (stopping) return;
     const startedAt = Date.now();
-    const later = (what: LogFields, message: string) => {
+    const scheduleRestart = (fields: LogFields, message: string) => {
       if (stopping) return;
       const restartMs = backoff(Date.now() - startedAt);
-      figures.count(`restarts.${name}`);
-      log.warn({ process: name, ...what, restartMs }, message);
-      setTimeout(startAgain, restartMs);
+      processMetrics.count(`restarts.${name}`);
+      log.warn({ process: name, ...fields, restartMs }, message);
+      setTimeout(launch, restartMs);
     };
-    const started = attempt(start, (err) => later({ err }, 'failed to spawn a process; retrying'));
+    const started = trySpawn(start, (err) => scheduleRestart({ err }, 'failed to spawn a process; retrying'));
     child = started;
     started?.on('exit', (code, signal) => {
       if (!stopping && isHopeless?.(code) === true) onHopeless?.();
-      else later({ exitCode: code, signal }, 'a process ended and will be restarted');
+      else scheduleRestart({ exitCode: code, signal }, 'a process ended and will be restarted');
     });
   };
-  startAgain();
+  launch();
 
   return {
     name,
     pid: () => child?.pid,
-    expectEnd: () => {
+    expectExit: () => {
       stopping = true;
     },
     stop: async () => {
       stopping = true;
       // Signal only once, because a second signal would abort the graceful shutdown.
-      stopped ??= child && endProcess(child, stopMsMax);
+      stopped ??= child && terminateProcess(child, stopMsMax);
       await stopped;
     },
   };
@@ -75,7 +75,7 @@ export function startChild(options: ChildOptions): Child {
 /**
  * Sends SIGTERM, then SIGKILL after the timeout, and waits for the exit. Does nothing if the process is not running.
  */
-export async function endProcess(running: ChildProcess, stopMsMax = STOP_MS_MAX): Promise<void> {
+export async function terminateProcess(running: ChildProcess, stopMsMax = STOP_TIMEOUT_MS): Promise<void> {
   if (running.pid === undefined || running.exitCode !== null || running.signalCode !== null) return;
   const ended = new Promise((resolve) => running.once('exit', resolve));
   const timer = setTimeout(() => running.kill('SIGKILL'), stopMsMax);
@@ -85,7 +85,7 @@ export async function endProcess(running: ChildProcess, stopMsMax = STOP_MS_MAX)
 }
 
 /** Spawns a process. @param fail called once if spawning fails */
-export function attempt(start: () => ChildProcess, fail: (error: unknown) => void): ChildProcess | undefined {
+export function trySpawn(start: () => ChildProcess, fail: (error: unknown) => void): ChildProcess | undefined {
   try {
     const child = start();
     // After a successful spawn, `error` only means that a message or signal was not delivered.

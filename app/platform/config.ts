@@ -12,7 +12,7 @@ export class ConfigError extends Error {
   override readonly name = 'ConfigError';
   readonly faults: readonly string[];
   constructor(faults: readonly string[]) {
-    super(`settings are wrong:\n${faults.map((fault) => `  ${fault}`).join('\n')}`);
+    super(`settings are wrong:\n${faults.map((message) => `  ${message}`).join('\n')}`);
     this.faults = faults;
   }
 }
@@ -39,26 +39,26 @@ export function readConfig<Settings extends z.ZodType>(
   settings: Settings,
   environment: Environment,
 ): Readonly<z.infer<Settings>> {
-  const own = Object.entries(environment).filter(
+  const prefixed = Object.entries(environment).filter(
     ([name, value]) => name.startsWith(prefix) && value !== undefined && value !== '',
   );
   const known = settingNames(settings);
   // Report unknown names separately, so that a typo does not suppress the cross-field checks.
-  const misspelt = own.map(([name]) => name).filter((name) => !known.includes(name));
-  const named = Object.fromEntries(own.filter(([name]) => known.includes(name)));
-  const parsed = settings.safeParse(named);
+  const misspelt = prefixed.map(([name]) => name).filter((name) => !known.includes(name));
+  const values = Object.fromEntries(prefixed.filter(([name]) => known.includes(name)));
+  const parsed = settings.safeParse(values);
   if (parsed.success && misspelt.length === 0)
     return Object.freeze(parsed.data as object) as Readonly<z.infer<Settings>>;
   const issues = parsed.success ? [] : parsed.error.issues;
   throw new ConfigError([
-    ...issues.map((issue) => faultLine(issue, named)),
-    ...misspelt.map((name) => misspeltLine(name, known)),
+    ...issues.map((issue) => formatIssue(issue, values)),
+    ...misspelt.map((name) => formatUnknownSetting(name, known)),
   ]);
 }
 
-function faultLine(issue: z.core.$ZodIssue, named: Readonly<Record<string, string | undefined>>): string {
+function formatIssue(issue: z.core.$ZodIssue, values: Readonly<Record<string, string | undefined>>): string {
   const name = String(issue.path[0] ?? 'settings');
-  const value = named[name];
+  const value = values[name];
   if (issue.code === 'custom' && value === undefined) return `${name}: ${issue.message}`;
   const got =
     value === undefined
@@ -69,7 +69,7 @@ function faultLine(issue: z.core.$ZodIssue, named: Readonly<Record<string, strin
   return `${name}: ${got}, allowed: ${issue.message.replace(/^allowed: /, '')}`;
 }
 
-function misspeltLine(name: string, known: readonly string[]): string {
+function formatUnknownSetting(name: string, known: readonly string[]): string {
   const nearest = nearestName(name, known);
   return `${name}: is no setting${nearest === undefined ? '' : `, did you mean ${nearest}?`}`;
 }
@@ -254,16 +254,16 @@ export function callSettings<Role extends string>(role: Role) {
 }
 
 /** Reports a cross-field validation error, given the setting's name and its allowed values. */
-export type Need = (name: string, message: string) => void;
+export type ReportIssue = (name: string, message: string) => void;
 
 /** Creates the error reporter for a schema's `check` callback. */
-export function needOf({ value, issues }: z.core.ParsePayload): Need {
+export function createIssueReporter({ value, issues }: z.core.ParsePayload): ReportIssue {
   return (name, message) => issues.push({ code: 'custom', input: value, path: [name], message });
 }
 
 /** Checks that the TLS certificate and private key are either both set or both unset. */
-export function checkTlsFiles(role: string, settings: Readonly<Record<string, unknown>>, need: Need): void {
+export function checkTlsFiles(role: string, settings: Readonly<Record<string, unknown>>, report: ReportIssue): void {
   const [certificate, key] = [`${role}_TLS_CERTIFICATE_FILE`, `${role}_TLS_PRIVATE_KEY_FILE`];
   if ((settings[certificate] === undefined) !== (settings[key] === undefined))
-    need(certificate, `must be set together with ${key}`);
+    report(certificate, `must be set together with ${key}`);
 }

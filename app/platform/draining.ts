@@ -19,19 +19,19 @@ declare module 'fastify' {
   }
 }
 
-const POLL_EVERY_MS = 25;
+const POLL_INTERVAL_MS = 25;
 /**
  * Grace period for connections that have not sent a request yet, such as browser preconnects. Node does not consider
  * them idle and would never close them.
  */
-const FIRST_REQUEST_MS_MAX = 1000;
+const FIRST_REQUEST_TIMEOUT_MS = 1000;
 /**
  * Grace period for in-flight requests. Together with the longest drain (20 s), it fits within the 30 s shutdown
  * timeout.
  */
-const IN_FLIGHT_MS_MAX = 6000;
+const IN_FLIGHT_TIMEOUT_MS = 6000;
 /** How long a worker waits for the cluster primary to acknowledge its disconnect. */
-const LEAVE_MS_MAX = 1000;
+const DISCONNECT_TIMEOUT_MS = 1000;
 
 /**
  * Adds graceful shutdown to a server. Call this before `listen`.
@@ -57,8 +57,8 @@ export function prepareDraining(app: FastifyInstance, { drainMs }: { drainMs: nu
     draining = true;
     if (app.server.listening) await connectionsClosed(app, drainMs);
     const timers = [
-      setTimeout(() => destroyAll(silent), FIRST_REQUEST_MS_MAX),
-      setTimeout(() => destroyAll(open), IN_FLIGHT_MS_MAX),
+      setTimeout(() => destroyAll(silent), FIRST_REQUEST_TIMEOUT_MS),
+      setTimeout(() => destroyAll(open), IN_FLIGHT_TIMEOUT_MS),
     ];
     await app.close().finally(() => {
       for (const timer of timers) clearTimeout(timer);
@@ -85,7 +85,7 @@ async function leaveCluster(): Promise<void> {
   const { worker } = cluster;
   if (worker?.isConnected() !== true) return;
   await new Promise<void>((resolve) => {
-    const timer = setTimeout(resolve, LEAVE_MS_MAX);
+    const timer = setTimeout(resolve, DISCONNECT_TIMEOUT_MS);
     worker.once('disconnect', () => {
       clearTimeout(timer);
       resolve();
@@ -106,6 +106,6 @@ async function connectionsClosed({ server }: FastifyInstance, drainMs: number): 
       server.getConnections((_error, connections) => resolve(connections)),
     );
     if (count === 0) return;
-    await new Promise((resolve) => setTimeout(resolve, POLL_EVERY_MS));
+    await new Promise((resolve) => setTimeout(resolve, POLL_INTERVAL_MS));
   }
 }

@@ -1,6 +1,6 @@
 /** Runs an async function for each item, with at most `atOnce` calls in flight. */
 
-export async function eachOf<Item>(
+export async function forEachConcurrent<Item>(
   items: Iterable<Item> | AsyncIterable<Item>,
   { atOnce }: { atOnce: number },
   work: (item: Item) => Promise<void>,

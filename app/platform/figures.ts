@@ -5,15 +5,15 @@
 import { createHistogram, type RecordableHistogram } from 'node:perf_hooks';
 import type { Log } from './log.ts';
 
-const LOG_EVERY_MS = 60_000;
+const LOG_INTERVAL_MS = 60_000;
 /** Longer durations are clamped to this value. */
-const MS_MAX = 600_000;
+const MAX_DURATION_MS = 600_000;
 const PERCENTILES = [50, 95, 99];
 
 export type Count = (name: string) => void;
 
 /** Metric names must be constants, never client input, to keep their cardinality low. */
-export interface Figures {
+export interface Metrics {
   readonly count: Count;
   /** Records a duration. It is reported as `NAME.count`, and as `NAME.p50`, `.p95`, `.p99` and `.max` in ms. */
   measure(name: string, ms: number): void;
@@ -26,7 +26,7 @@ export interface Figures {
   take(): Readonly<Record<string, number>>;
 }
 
-export function createFigures(): Figures {
+export function createMetrics(): Metrics {
   const counts = new Map<string, number>();
   const durations = new Map<string, RecordableHistogram>();
   const gauges = new Set<{ readonly name: string; readonly read: () => number }>();
@@ -35,14 +35,14 @@ export function createFigures(): Figures {
     const known = durations.get(name);
     if (known !== undefined) return known;
     // Two significant digits: 1,234 ms is recorded as about 1,230.
-    const fresh = createHistogram({ lowest: 1, highest: MS_MAX, figures: 2 });
+    const fresh = createHistogram({ lowest: 1, highest: MAX_DURATION_MS, figures: 2 });
     durations.set(name, fresh);
     return fresh;
   };
 
   return {
     count: (name) => void counts.set(name, (counts.get(name) ?? 0) + 1),
-    measure: (name, ms) => durationsOf(name).record(Math.min(MS_MAX, Math.max(1, Math.round(ms)))),
+    measure: (name, ms) => durationsOf(name).record(Math.min(MAX_DURATION_MS, Math.max(1, Math.round(ms)))),
     gauge: (name, read) => {
       const gauge = { name, read };
       gauges.add(gauge);
@@ -68,18 +68,18 @@ export function createFigures(): Figures {
 }
 
 /** The process-wide metrics registry. */
-export const figures = createFigures();
+export const processMetrics = createMetrics();
 
 /** Logs the metrics once a minute. @returns a function that flushes them and stops the timer */
-export function logFigures(log: Log, of = figures, everyMs = LOG_EVERY_MS): () => void {
-  const tell = () => {
-    const taken = of.take();
+export function logMetrics(log: Log, registry = processMetrics, everyMs = LOG_INTERVAL_MS): () => void {
+  const flush = () => {
+    const taken = registry.take();
     if (Object.keys(taken).length > 0) log.info({ figures: taken }, 'figures');
   };
-  const timer = setInterval(tell, everyMs);
+  const timer = setInterval(flush, everyMs);
   timer.unref();
   return () => {
     clearInterval(timer);
-    tell();
+    flush();
   };
 }

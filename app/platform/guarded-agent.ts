@@ -12,7 +12,7 @@ export class AddressRefused extends Error {
 }
 
 /** The non-public ranges from IANA's IPv4 and IPv6 special-purpose address registries. */
-const REFUSED_RANGES = [
+const BLOCKED_RANGES = [
   ['0.0.0.0', 8],
   ['10.0.0.0', 8],
   ['100.64.0.0', 10],
@@ -40,10 +40,10 @@ const REFUSED_RANGES = [
 
 // Use one list per family, because a combined list would also match IPv4 addresses against the IPv6 ranges in mapped
 // form.
-const refused = { ipv4: new BlockList(), ipv6: new BlockList() };
-for (const [address, prefix] of REFUSED_RANGES) {
+const blocked = { ipv4: new BlockList(), ipv6: new BlockList() };
+for (const [address, prefix] of BLOCKED_RANGES) {
   const family = address.includes(':') ? 'ipv6' : 'ipv4';
-  refused[family].addSubnet(address, prefix, family);
+  blocked[family].addSubnet(address, prefix, family);
 }
 
 /** Whether an address is on the public internet. IPv4-mapped and NAT64 addresses never count as public. */
@@ -51,7 +51,7 @@ export function isPublicAddress(address: string): boolean {
   const family = isIP(address);
   if (family === 0) return false;
   const name = family === 4 ? 'ipv4' : 'ipv6';
-  return !refused[name].check(address, name);
+  return !blocked[name].check(address, name);
 }
 
 interface GuardedAgentOptions {

@@ -5,7 +5,7 @@ import { createServer as createPlainServer, type Server, type ServerResponse } f
 import { createServer as createTlsServer } from 'node:https';
 import type { Socket } from 'node:net';
 import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest } from 'fastify';
-import { once } from './bounded-calls.ts';
+import { cachedCall } from './bounded-calls.ts';
 import { prepareDraining } from './draining.ts';
 import { JsonTooDeep, parseBoundedJson } from './json-depth.ts';
 import { measureRequests } from './request-figures.ts';
@@ -18,14 +18,14 @@ import { type ReleaseVersion, versionText } from './version.ts';
  */
 const KEEP_ALIVE_MS = 75_000;
 /** Timeout for receiving a complete request, so that slow clients cannot hold connections indefinitely. */
-const REQUEST_MS_MAX = 30_000;
-const HEADERS_MS_MAX = 10_000;
+const REQUEST_TIMEOUT_MS = 30_000;
+const HEADERS_TIMEOUT_MS = 10_000;
 /** How often the two timeouts above are enforced. Node's default of 30 s would effectively extend them. */
-const LIMITS_CHECK_EVERY_MS = 5000;
+const TIMEOUT_CHECK_INTERVAL_MS = 5000;
 const HEADER_BYTES_MAX = 16_384;
 /** Maximum length of a path parameter. */
 const PARAMETER_CHARACTERS_MAX = 512;
-const HEARTBEAT_MS_MAX = 5000;
+const HEARTBEAT_TIMEOUT_MS = 5000;
 
 export interface HttpServerOptions {
   readonly bodyBytesMax: number;
@@ -44,7 +44,7 @@ export interface HttpServerOptions {
 /** Creates a server without routes. The caller handles route errors with `setErrorHandler`. */
 export function createHttpServer({
   bodyBytesMax,
-  requestMsMax = REQUEST_MS_MAX,
+  requestMsMax = REQUEST_TIMEOUT_MS,
   drainMs,
   tls,
   malformedAnswer,
@@ -53,8 +53,8 @@ export function createHttpServer({
   const limits = {
     keepAliveTimeout: KEEP_ALIVE_MS,
     requestTimeout: requestMsMax,
-    headersTimeout: HEADERS_MS_MAX,
-    connectionsCheckingInterval: LIMITS_CHECK_EVERY_MS,
+    headersTimeout: HEADERS_TIMEOUT_MS,
+    connectionsCheckingInterval: TIMEOUT_CHECK_INTERVAL_MS,
     maxHeaderSize: HEADER_BYTES_MAX,
   };
   const app = fastify({
@@ -65,7 +65,7 @@ export function createHttpServer({
     forceCloseConnections: 'idle',
     routerOptions: { maxParamLength: PARAMETER_CHARACTERS_MAX },
     ...(answerUnroutable === undefined ? {} : { frameworkErrors: answerUnroutable }),
-    clientErrorHandler: (error, socket) => answerMalformed(error, socket, malformedAnswer),
+    clientErrorHandler: (error, socket) => respondToMalformed(error, socket, malformedAnswer),
     serverFactory: (handler) => {
       const listener = handler as (request: unknown, response: ServerResponse) => void;
       if (tls === undefined) return createPlainServer(limits, listener);
@@ -109,10 +109,10 @@ export function tlsFiles(certificateFile: string | undefined, keyFile: string | 
   return certificateFile === undefined || keyFile === undefined ? undefined : { certificateFile, keyFile };
 }
 
-function answerMalformed(
+function respondToMalformed(
   error: NodeJS.ErrnoException,
   socket: Socket,
-  answer: HttpServerOptions['malformedAnswer'],
+  response: HttpServerOptions['malformedAnswer'],
 ): void {
   if (error.code === 'ECONNRESET' || !socket.writable) {
     socket.destroy();
@@ -120,8 +120,8 @@ function answerMalformed(
   }
   const tooLarge = error.code === 'HPE_HEADER_OVERFLOW';
   const status = tooLarge ? '431 Request Header Fields Too Large' : '400 Bad Request';
-  const body = answer?.body ?? '{"error":"Bad Request"}';
-  const headers = { 'content-type': 'application/json; charset=utf-8', connection: 'close', ...answer?.headers() };
+  const body = response?.body ?? '{"error":"Bad Request"}';
+  const headers = { 'content-type': 'application/json; charset=utf-8', connection: 'close', ...response?.headers() };
   const headerLines = Object.entries({ ...headers, 'content-length': String(Buffer.byteLength(body)) }).map(
     ([name, value]) => `${name}: ${value}\r\n`,
   );
@@ -153,14 +153,14 @@ export function registerProbes(
     describe?: (error?: unknown) => Readonly<Record<string, unknown>>;
   },
 ): void {
-  const ask = once({ everyMs: 1000, timeoutMs: HEARTBEAT_MS_MAX, now: Date.now }, heartbeat);
+  const check = cachedCall({ everyMs: 1000, timeoutMs: HEARTBEAT_TIMEOUT_MS, now: Date.now }, heartbeat);
   for (const prefix of new Set(['', pathPrefix])) {
     app.get(`${prefix}/__lbheartbeat__`, async (_request, reply) =>
       app.isDraining() ? reply.code(503).send({ draining: true }) : {},
     );
     app.get(`${prefix}/__heartbeat__`, async (_request, reply) => {
       try {
-        await ask();
+        await check();
         return describe?.() ?? {};
       } catch (error) {
         const { publicReason } = error as { readonly publicReason?: unknown };

@@ -1,11 +1,11 @@
 /** Process lifecycle of a service: startup, graceful shutdown on signals, and exit codes. */
 
 import { ConfigError, type Environment } from './config.ts';
-import { logFigures } from './figures.ts';
+import { logMetrics } from './figures.ts';
 import { createLogger, type Log } from './log.ts';
 
 /** Matches the load balancers' deregistration delay. Unfinished work is aborted after this time. */
-const STOP_MS_MAX = 30_000;
+const SHUTDOWN_TIMEOUT_MS = 30_000;
 /** Exit code for invalid configuration, which a restart cannot fix. `EX_CONFIG` in sysexits.h. */
 export const EXIT_CONFIG = 78;
 
@@ -50,7 +50,7 @@ export async function runService({
 }
 
 function stopOnSignals(service: RunningService, log: Log): void {
-  const endFigures = logFigures(log);
+  const stopMetrics = logMetrics(log);
   let stopping = false;
   const stop = (reason: string) => {
     if (stopping) {
@@ -59,12 +59,12 @@ function stopOnSignals(service: RunningService, log: Log): void {
     stopping = true;
     log.info({ reason }, 'stopping');
     setTimeout(() => {
-      log.error({ stopMsMax: STOP_MS_MAX }, 'did not stop in time');
+      log.error({ stopMsMax: SHUTDOWN_TIMEOUT_MS }, 'did not stop in time');
       process.exit(1);
-    }, STOP_MS_MAX).unref();
+    }, SHUTDOWN_TIMEOUT_MS).unref();
     service.stop().then(
       () => {
-        endFigures();
+        stopMetrics();
         process.exit(0);
       },
       (error: unknown) => {

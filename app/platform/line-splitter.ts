@@ -3,7 +3,7 @@
 const LINE_END = 0x0a;
 /** Bounds memory use if a process never writes a newline. Log agents truncate lines at a much smaller size. */
 const LINE_BYTES_MAX = 2 ** 20;
-const NOTHING = Buffer.alloc(0);
+const EMPTY = Buffer.alloc(0);
 
 interface LineSplitter {
   write(bytes: Buffer): void;
@@ -15,9 +15,9 @@ interface LineSplitter {
 
 /**
  * Splits only on line feeds. Node's readline also splits on characters that can appear inside JSON strings.
- * @param take called with each line, without its line feed
+ * @param onLine called with each line, without its line feed
  */
-export function createLineSplitter(take: (line: string) => void): LineSplitter {
+export function createLineSplitter(onLine: (line: string) => void): LineSplitter {
   let held: Buffer[] = [];
   let heldBytes = 0;
   const hold = (bytes: Buffer) => {
@@ -26,14 +26,14 @@ export function createLineSplitter(take: (line: string) => void): LineSplitter {
     heldBytes += bytes.length;
   };
   const finish = (bytes: Buffer) => {
-    take(Buffer.concat([...held, bytes]).toString('utf8'));
+    onLine(Buffer.concat([...held, bytes]).toString('utf8'));
     held = [];
     heldBytes = 0;
   };
   return {
     heldBytes: () => heldBytes,
     end: () => {
-      if (heldBytes > 0) finish(NOTHING);
+      if (heldBytes > 0) finish(EMPTY);
     },
     write: (bytes) => {
       let start = 0;
@@ -42,7 +42,7 @@ export function createLineSplitter(take: (line: string) => void): LineSplitter {
         start = at + 1;
       }
       if (start < bytes.length) hold(bytes.subarray(start));
-      if (heldBytes > LINE_BYTES_MAX) finish(NOTHING);
+      if (heldBytes > LINE_BYTES_MAX) finish(EMPTY);
     },
   };
 }

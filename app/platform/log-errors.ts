@@ -43,11 +43,12 @@ function maskedAddress(found: string): string {
 }
 
 /** Redacts email addresses, tokens, codes and public IP addresses. */
-export function withoutSecrets(text: string): string {
+export function redactSecrets(text: string): string {
   let masked = text;
   // The branches are identical because no overload of `replace` accepts the union type.
-  for (const [shape, instead] of SECRETS)
-    masked = typeof instead === 'string' ? masked.replace(shape, instead) : masked.replace(shape, instead);
+  for (const [pattern, replacement] of SECRETS)
+    masked =
+      typeof replacement === 'string' ? masked.replace(pattern, replacement) : masked.replace(pattern, replacement);
   return masked;
 }
 
@@ -66,16 +67,17 @@ interface ErrorFields {
 export function describeError(thrown: unknown): ErrorFields {
   const errors = chainOf(thrown);
   const [first, ...causes] = errors;
-  if (first === undefined) return { type: typeof thrown, message: bounded(String(thrown), MESSAGE_CHARACTERS_MAX) };
+  if (first === undefined)
+    return { type: typeof thrown, message: truncateAndRedact(String(thrown), MESSAGE_CHARACTERS_MAX) };
   const code = errors.map(codeOf).find((one) => one !== undefined);
   const messages = errors.map(({ message }) => message).filter((message) => message !== '');
   const stacks = errors.map(({ stack }) => stack).filter((stack) => stack !== undefined);
   return {
     type: first.name,
-    message: bounded(messages.join(': '), MESSAGE_CHARACTERS_MAX),
+    message: truncateAndRedact(messages.join(': '), MESSAGE_CHARACTERS_MAX),
     ...(code === undefined ? {} : { code }),
     ...(causes.length === 0 ? {} : { cause: causes.map(({ name }) => name) }),
-    stack: bounded(stacks.join('\ncaused by: '), STACK_CHARACTERS_MAX),
+    stack: truncateAndRedact(stacks.join('\ncaused by: '), STACK_CHARACTERS_MAX),
   };
 }
 
@@ -97,13 +99,13 @@ function codeOf(error: Error): string | undefined {
 
 /** Truncates and redacts the `reason` log field. */
 export function describeReason(reason: unknown): string {
-  return bounded(String(reason), MESSAGE_CHARACTERS_MAX);
+  return truncateAndRedact(String(reason), MESSAGE_CHARACTERS_MAX);
 }
 
-function bounded(text: string, charactersMax: number): string {
-  if (text.length <= charactersMax) return withoutSecrets(text);
+function truncateAndRedact(text: string, charactersMax: number): string {
+  if (text.length <= charactersMax) return redactSecrets(text);
   // Truncate before redacting, to bound the cost. Drop the last word, which could be a partial secret.
   const cut = text.slice(0, charactersMax);
   const lastSpace = Math.max(cut.lastIndexOf(' '), cut.lastIndexOf('\n'));
-  return `${withoutSecrets(cut.slice(0, lastSpace + 1))}…`;
+  return `${redactSecrets(cut.slice(0, lastSpace + 1))}…`;
 }

@@ -41,7 +41,7 @@ const date = field('date');
 const object = field('flat_object');
 
 /** Fields that the logger adds itself. */
-export const OWN_FIELDS = {
+export const LOGGER_FIELDS = {
   time: date('when the line was written'),
   id: keyword('globally unique id, used to deduplicate lines that are sent twice'),
   requestId: keyword('id of the client request that caused the line; the same in every service'),

@@ -2,7 +2,7 @@
 
 import { quoteDeepJson } from './json-depth.ts';
 
-export type Members = Readonly<Record<string, unknown>>;
+export type LogObject = Readonly<Record<string, unknown>>;
 
 /** Pino's numeric log levels. */
 export const LEVELS = { trace: 10, debug: 20, info: 30, warn: 40, error: 50, fatal: 60 } as const;
@@ -22,11 +22,11 @@ const SEGMENT = /(?:^|\/)(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)(\d{3})Z[^/]*$/;
 const LINE_DEPTH_MAX = 16;
 
 /** Parses a line that is a JSON object. Parts that are nested too deeply become text. @returns undefined for any other line */
-export function readJsonLine(line: string): Members | undefined {
+export function readJsonLine(line: string): LogObject | undefined {
   if (!line.trimStart().startsWith('{')) return undefined;
   try {
     const value: unknown = JSON.parse(quoteDeepJson(line, LINE_DEPTH_MAX));
-    return isMembers(value) ? value : undefined;
+    return isLogObject(value) ? value : undefined;
   } catch {
     return undefined;
   }
@@ -63,6 +63,6 @@ export function timeOfSegment(file: unknown): number | undefined {
   return Number.isNaN(time) ? undefined : time;
 }
 
-export function isMembers(value: unknown): value is Members {
+export function isLogObject(value: unknown): value is LogObject {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

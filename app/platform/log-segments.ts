@@ -7,19 +7,19 @@ import { closeSync, fstatSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** The log folder inside a box's data folder. */
-export const KEPT_LINES_FOLDER = 'logs';
+export const BOX_LOGS_FOLDER = 'logs';
 /** Limits the segment size, because old logs are deleted one file at a time. */
 const BYTES_MAX = 64 * 1_048_576;
-const AGE_MS_MAX = 86_400_000;
+const MAX_AGE_MS = 86_400_000;
 /** How often to check whether the open file has been deleted, for example by an operator freeing disk space. */
-const LOOK_EVERY_MS = 10_000;
+const DELETION_CHECK_INTERVAL_MS = 10_000;
 /** Group-readable, so that the log agent can read the files. */
 const MODE = 0o640;
 
 interface SegmentOptions {
   readonly folder: string;
   /** Called with the number of dropped lines once writing succeeds again. */
-  readonly tellLost: (lines: number) => void;
+  readonly onDropped: (lines: number) => void;
   /** The size at which a new file is started. @default 64 MiB */
   readonly bytesMax?: number;
   readonly now?: () => number;
@@ -28,10 +28,10 @@ interface SegmentOptions {
 interface Segment {
   readonly descriptor: number;
   readonly openedAt: number;
-  lookedAt: number;
+  checkedAt: number;
   bytes: number;
   /** Whether the last line was only partially written. */
-  isCut: boolean;
+  hasPartialLine: boolean;
 }
 
 /**
@@ -40,14 +40,14 @@ interface Segment {
  * dropped and counted.
  */
 export function createSegmentWriter(options: SegmentOptions): (line: string) => void {
-  const { folder, tellLost, bytesMax = BYTES_MAX, now = Date.now } = options;
+  const { folder, onDropped, bytesMax = BYTES_MAX, now = Date.now } = options;
   let current: Segment | undefined;
   let lost = 0;
-  let isTelling = false;
+  let isReporting = false;
 
   const append = (line: string): void => {
     const at = now();
-    if (current !== undefined && isOver(current, { at, bytesMax })) {
+    if (current !== undefined && shouldRotate(current, { at, bytesMax })) {
       const { descriptor } = current;
       current = undefined;
       closeSync(descriptor);
@@ -56,13 +56,13 @@ export function createSegmentWriter(options: SegmentOptions): (line: string) => 
     appendTo(current, line);
   };
 
-  const tell = (): void => {
-    const told = lost;
-    isTelling = true;
-    tellLost(told);
-    isTelling = false;
+  const reportDropped = (): void => {
+    const reported = lost;
+    isReporting = true;
+    onDropped(reported);
+    isReporting = false;
     // The report is itself a log line. Keep the count if that line was dropped too.
-    lost = lost === told ? 0 : told;
+    lost = lost === reported ? 0 : reported;
   };
 
   return (line) => {
@@ -72,14 +72,14 @@ export function createSegmentWriter(options: SegmentOptions): (line: string) => 
       lost += 1;
       return;
     }
-    if (lost > 0 && !isTelling) tell();
+    if (lost > 0 && !isReporting) reportDropped();
   };
 }
 
-function isOver(segment: Segment, { at, bytesMax }: { at: number; bytesMax: number }): boolean {
-  if (segment.bytes >= bytesMax || at - segment.openedAt >= AGE_MS_MAX) return true;
-  if (at - segment.lookedAt < LOOK_EVERY_MS) return false;
-  segment.lookedAt = at;
+function shouldRotate(segment: Segment, { at, bytesMax }: { at: number; bytesMax: number }): boolean {
+  if (segment.bytes >= bytesMax || at - segment.openedAt >= MAX_AGE_MS) return true;
+  if (at - segment.checkedAt < DELETION_CHECK_INTERVAL_MS) return false;
+  segment.checkedAt = at;
   return fstatSync(segment.descriptor).nlink === 0;
 }
 
@@ -87,15 +87,15 @@ function beginSegment(folder: string, at: number): Segment {
   const time = new Date(at).toISOString().replace(/[-:.]/g, '');
   // Use append mode, because two loggers that start in the same process and millisecond share a file.
   const descriptor = openSync(join(folder, `${time}-${process.pid}.log`), 'a', MODE);
-  return { descriptor, openedAt: at, lookedAt: at, bytes: 0, isCut: false };
+  return { descriptor, openedAt: at, checkedAt: at, bytes: 0, hasPartialLine: false };
 }
 
 /** @throws if the line was not written completely. */
 function appendTo(segment: Segment, line: string): void {
   // Terminate a partial line rather than removing it, because a reader may already have seen it.
-  const bytes = Buffer.from(segment.isCut ? `\n${line}` : line);
+  const bytes = Buffer.from(segment.hasPartialLine ? `\n${line}` : line);
   const written = writeSync(segment.descriptor, bytes);
   segment.bytes += written;
-  if (written > 0) segment.isCut = written < bytes.length;
+  if (written > 0) segment.hasPartialLine = written < bytes.length;
   if (written < bytes.length) throw new Error('the disk is full');
 }

@@ -38,16 +38,16 @@ export function createLogger(options: LoggerOptions): Log {
   const { service, level = 'info', write } = options;
   const folder = logsFolder();
   if (write === undefined && folder !== undefined) {
-    const tellLost = (lostLines: number) =>
+    const onDropped = (lostLines: number) =>
       log.error({ lostLines }, 'log lines were dropped because they could not be written');
-    const log: Log = createLogger({ ...options, write: createSegmentWriter({ folder, tellLost }) });
+    const log: Log = createLogger({ ...options, write: createSegmentWriter({ folder, onDropped }) });
     return log;
   }
   return pino(
     {
       level,
       base: { service, pid: process.pid },
-      timestamp: ownFields,
+      timestamp: commonFields,
       serializers: { err: describeError, reason: describeReason },
     },
     write === undefined ? pino.destination({ fd: 1, sync: true }) : { write },
@@ -58,14 +58,14 @@ export function createLogger(options: LoggerOptions): Log {
  * Serializes the time, line id and request id. Pino appends the `timestamp` string as is, whereas `mixin` would copy
  * every line's fields.
  */
-function ownFields(): string {
+function commonFields(): string {
   const requestId = currentRequestId();
   const cause = requestId === undefined ? '' : `,"requestId":"${requestId}"`;
   return `${stdTimeFunctions.isoTime()},"id":"${nextId()}"${cause}`;
 }
 
 /** Throttles a log message. @returns a function that returns true on the first call, then at most once per `everyMs` */
-export function createLogPace({ everyMs, now }: { everyMs: number; now: () => number }): () => boolean {
+export function createLogThrottle({ everyMs, now }: { everyMs: number; now: () => number }): () => boolean {
   let writtenAt = Number.NEGATIVE_INFINITY;
   return () => {
     if (now() - writtenAt < everyMs) return false;

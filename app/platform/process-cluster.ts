@@ -7,9 +7,9 @@ import type { Log } from './log.ts';
 import { nodeProgram } from './node-program.ts';
 
 /** Shorter than the primary's 30 s shutdown timeout, so that no worker outlives it. */
-const STOP_MS_MAX = 28_000;
+const STOP_TIMEOUT_MS = 28_000;
 /** A rolling restart is aborted if a new worker is not listening by then. */
-const START_MS_MAX = 30_000;
+const START_TIMEOUT_MS = 30_000;
 
 interface ProcessCluster {
   /**
@@ -41,7 +41,7 @@ export function startProcessCluster(options: ProcessClusterOptions): ProcessClus
       if (stopping) return;
       const fresh = startWorker(options);
       workers.add(fresh);
-      const isServing = await withTimeout(fresh.serves, START_MS_MAX).catch(() => false);
+      const isServing = await withTimeout(fresh.serves, START_TIMEOUT_MS).catch(() => false);
       if (!isServing && !stopping) log.error('a new worker failed to start: keeping the old workers');
       const replaced = isServing ? old : fresh;
       await replaced.stop();
@@ -75,7 +75,7 @@ function startWorker({ log, environment, onListening }: ProcessClusterOptions): 
   const child = startChild({
     name: 'worker',
     log,
-    stopMsMax: STOP_MS_MAX,
+    stopMsMax: STOP_TIMEOUT_MS,
     start: () => {
       // The cluster module has no `execPath` option.
       process.execPath = nodeProgram();

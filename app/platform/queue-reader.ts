@@ -5,7 +5,7 @@ import { parseBoundedJson } from './json-depth.ts';
 import type { Log } from './log.ts';
 
 const LONG_POLL_SECONDS = 20;
-const MESSAGES_A_POLL = 10;
+const MESSAGES_PER_POLL = 10;
 const RETRY_MS = 5000;
 
 interface QueueReaderOptions {
@@ -25,7 +25,7 @@ export async function readQueue(options: QueueReaderOptions): Promise<{ stop(): 
   const client = new SQSClient(region === undefined ? {} : { region });
   const stopping = new AbortController();
   const { signal } = stopping;
-  const request = { QueueUrl, MaxNumberOfMessages: MESSAGES_A_POLL, WaitTimeSeconds: LONG_POLL_SECONDS };
+  const request = { QueueUrl, MaxNumberOfMessages: MESSAGES_PER_POLL, WaitTimeSeconds: LONG_POLL_SECONDS };
 
   const poll = async () => {
     while (!signal.aborted) {

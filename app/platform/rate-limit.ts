@@ -30,14 +30,14 @@ export function createRateLimit({
     take: (key) => {
       const at = now();
       const { left, at: before } = buckets.get(key) ?? { left: burst, at };
-      const has = Math.min(burst, left + (Math.max(0, at - before) * perMinute) / MINUTE_MS);
-      if (has >= 1) {
-        buckets.set(key, { left: has - 1, at });
+      const tokens = Math.min(burst, left + (Math.max(0, at - before) * perMinute) / MINUTE_MS);
+      if (tokens >= 1) {
+        buckets.set(key, { left: tokens - 1, at });
         return 0;
       }
       // If the clock went backwards, resume refilling from now instead of waiting for it to catch up.
       if (at < before) buckets.set(key, { left, at });
-      return Math.ceil(((1 - has) * MINUTE_MS) / perMinute / 1000);
+      return Math.ceil(((1 - tokens) * MINUTE_MS) / perMinute / 1000);
     },
   };
 }

@@ -1,7 +1,7 @@
 /** Records request count and latency metrics per route. */
 
 import type { FastifyInstance, FastifyReply, onResponseHookHandler } from 'fastify';
-import { type Figures, figures } from './figures.ts';
+import { type Metrics, processMetrics } from './figures.ts';
 
 /** Health checks are excluded, because load balancers poll them every few seconds. */
 const PROBE = /\/__\w+__$/;
@@ -11,10 +11,10 @@ const PROBE = /\/__\w+__$/;
  * such as `requests.5xx`. Unknown paths count only toward the totals, because clients control them. Call this before
  * adding routes.
  */
-export function measureRequests(app: FastifyInstance, of: Figures = figures): void {
+export function measureRequests(app: FastifyInstance, registry: Metrics = processMetrics): void {
   const all = namesByClass('requests');
   app.addHook('onResponse', ({ is404 }, { statusCode }, done) => {
-    if (is404) of.count(nameOf(all, statusCode));
+    if (is404) registry.count(nameOf(all, statusCode));
     done();
   });
   // Precompute the metric names per route, because looking up a request's route costs more than recording it.
@@ -23,9 +23,9 @@ export function measureRequests(app: FastifyInstance, of: Figures = figures): vo
     const name = `${[route.method].flat().join()} ${route.url}`;
     const names = namesByClass(name);
     const measure: onResponseHookHandler = (_request, reply: FastifyReply, done) => {
-      of.count(nameOf(all, reply.statusCode));
-      of.count(nameOf(names, reply.statusCode));
-      of.measure(name, reply.elapsedTime);
+      registry.count(nameOf(all, reply.statusCode));
+      registry.count(nameOf(names, reply.statusCode));
+      registry.measure(name, reply.elapsedTime);
       done();
     };
     route.onResponse = [measure, ...[route.onResponse ?? []].flat()];

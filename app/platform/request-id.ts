@@ -10,34 +10,34 @@ export const REQUEST_ID_HEADER = 'x-request-id';
 /** The accepted id format. Generated ids are shorter than this limit. */
 const REQUEST_ID = /^[\w-]{1,64}$/;
 
-interface Cause {
+interface RequestScope {
   requestId: string;
 }
 
 declare module 'fastify' {
   interface FastifyRequest {
-    cause?: Cause;
+    cause?: RequestScope;
   }
 }
 
-const causes = new AsyncLocalStorage<Cause>();
+const scopes = new AsyncLocalStorage<RequestScope>();
 const nextId = createIdSource();
 
 /** @returns undefined outside of a request. */
 export function currentRequestId(): string | undefined {
-  return causes.getStore()?.requestId;
+  return scopes.getStore()?.requestId;
 }
 
 /** Runs work, possibly deferred, in the context of a request id. Without an id, the current context is kept. */
 export function withRequestId<Result>(requestId: string | undefined, work: () => Result): Result {
-  return requestId === undefined ? work() : causes.run({ requestId }, work);
+  return requestId === undefined ? work() : scopes.run({ requestId }, work);
 }
 
 /**
  * Starts long-lived work outside the current request's context, so that its log lines do not carry that request's id.
  */
 export function outsideRequests<Result>(begin: () => Result): Result {
-  return causes.exit(begin);
+  return scopes.exit(begin);
 }
 
 /**
@@ -48,8 +48,8 @@ export function identifyRequests(app: FastifyInstance): void {
   const enter = (request: FastifyRequest, done: () => void) => {
     request.cause ??= { requestId: nextId() };
     // Entering a context copies it, so skip that if it is already current.
-    if (causes.getStore() === request.cause) done();
-    else causes.run(request.cause, done);
+    if (scopes.getStore() === request.cause) done();
+    else scopes.run(request.cause, done);
   };
   app.decorateRequest('cause', undefined);
   app.addHook('onRequest', (request, _reply, done) => enter(request, done));
@@ -60,13 +60,13 @@ export function identifyRequests(app: FastifyInstance): void {
 
 /** Adopts the id sent by another service. Call this only after verifying the signature. Older releases send no id. */
 export function adoptRequestId({ cause, headers }: FastifyRequest): void {
-  const told = headers[REQUEST_ID_HEADER];
-  if (cause !== undefined && typeof told === 'string' && REQUEST_ID.test(told)) cause.requestId = told;
+  const header = headers[REQUEST_ID_HEADER];
+  if (cause !== undefined && typeof header === 'string' && REQUEST_ID.test(header)) cause.requestId = header;
 }
 
 /** Returns the request ids of a batched call in order. An entry is undefined if its id is missing or invalid. */
-export function joinedRequestIds({ headers }: FastifyRequest): readonly (string | undefined)[] {
-  const told = headers[REQUEST_ID_HEADER];
-  if (typeof told !== 'string') return [];
-  return told.split(',').map((id) => (REQUEST_ID.test(id) ? id : undefined));
+export function batchedRequestIds({ headers }: FastifyRequest): readonly (string | undefined)[] {
+  const header = headers[REQUEST_ID_HEADER];
+  if (typeof header !== 'string') return [];
+  return header.split(',').map((id) => (REQUEST_ID.test(id) ? id : undefined));
 }

@@ -8,9 +8,9 @@ const PREFIX_BYTES = 10;
 /** Returns an id generator. An id is a random prefix, a hyphen and a counter, so it is unique but predictable. */
 export function createIdSource(): () => string {
   const prefix = randomBytes(PREFIX_BYTES).toString('hex');
-  let made = 0;
+  let counter = 0;
   return () => {
-    made += 1;
-    return `${prefix}-${made.toString(36)}`;
+    counter += 1;
+    return `${prefix}-${counter.toString(36)}`;
   };
 }

@@ -57,7 +57,7 @@ export function createWorkQueue(options: WorkQueueOptions): WorkQueue {
       : new ClientQueueFull('the client has more than its share of the queue');
 
   /** @throws QueueFull when the client may not add a job */
-  const makeRoom = (client: string | undefined): void => {
+  const ensureCapacity = (client: string | undefined): void => {
     const own = queues.get(client)?.length ?? 0;
     if (own > 0 && client !== undefined && own >= waitingPerClientMax) throw overShare(client);
     if (waiting < waitingMax) return;
@@ -74,7 +74,7 @@ export function createWorkQueue(options: WorkQueueOptions): WorkQueue {
       running += 1;
       return;
     }
-    makeRoom(client);
+    ensureCapacity(client);
     const job: Job = Promise.withResolvers();
     const leave = (reason: string) => {
       if (remove(client, job)) job.reject(new QueueFull(reason));

@@ -2,7 +2,7 @@
 
 import { normalizeEmail } from '../accounts/email-address.ts';
 import { StoreUnavailable } from './errors.ts';
-import { olderKeys } from './older-keys.ts';
+import { legacyEmailKeys } from './older-keys.ts';
 import type { AccountReader, Requester } from './ports.ts';
 import type { AccountRecord } from './records.ts';
 
@@ -11,16 +11,16 @@ import type { AccountRecord } from './records.ts';
  * too if the address has several spellings. If two keys have an account, each spelling resolves to its own account,
  * except that a verified account takes precedence over an unverified one.
  */
-export async function accountOfAddress(
+export async function findAccountByAddress(
   reader: Pick<AccountReader, 'accountByEmail'>,
   email: string,
   requester: Requester | 'unconfirmed',
 ): Promise<AccountRecord | undefined> {
   let unverified: AccountRecord | undefined;
   let unavailable: StoreUnavailable | undefined;
-  for (const key of new Set([email.toLowerCase(), normalizeEmail(email), ...olderKeys(email)])) {
+  for (const key of new Set([email.toLowerCase(), normalizeEmail(email), ...legacyEmailKeys(email)])) {
     try {
-      const found = ifOfAddress(await reader.accountByEmail(key, requester), { key, email });
+      const found = filterByAddress(await reader.accountByEmail(key, requester), { key, email });
       if (found?.verified === true) return found;
       unverified ??= found;
     } catch (error) {
@@ -38,7 +38,7 @@ export async function accountOfAddress(
 /**
  * A legacy key can collide with the key of another domain, so check that the account really belongs to this address.
  */
-function ifOfAddress(account: AccountRecord | undefined, { key, email }: { key: string; email: string }) {
+function filterByAddress(account: AccountRecord | undefined, { key, email }: { key: string; email: string }) {
   if (account === undefined) return undefined;
   return [key, account.email].map(normalizeEmail).includes(normalizeEmail(email)) ? account : undefined;
 }
@@ -52,5 +52,5 @@ export function accountBeforeSignUp(
   email: string,
   requester: Requester,
 ): Promise<AccountRecord | undefined> {
-  return accountOfAddress(reader, email, olderKeys(email).length === 0 ? 'unconfirmed' : requester);
+  return findAccountByAddress(reader, email, legacyEmailKeys(email).length === 0 ? 'unconfirmed' : requester);
 }

@@ -5,38 +5,38 @@ import type { AssignmentStore } from './assignment-ports.ts';
 import type { AccountEvent } from './records.ts';
 
 /** The store operations that revoke credentials, keyed by the user's address. */
-export type CredentialSteps = Pick<AssignmentStore, 'retireUser' | 'endOlderCredentials'>;
+export type CredentialOperations = Pick<AssignmentStore, 'retireUser' | 'endOlderCredentials'>;
 
 /**
  * Extends the operations to all service users of an account (Firefox, Thunderbird and retained data sets), given the
  * Firefox user's address.
  */
-export function ofWholeAccount(steps: CredentialSteps): CredentialSteps {
+export function forWholeAccount(operations: CredentialOperations): CredentialOperations {
   const retireWithKeptData = async (user: string) => {
     let number = 1;
-    while ((await steps.retireUser(keptUser(user, number))) === 'retired') number += 1;
-    return steps.retireUser(user);
+    while ((await operations.retireUser(keptUser(user, number))) === 'retired') number += 1;
+    return operations.retireUser(user);
   };
   return {
     retireUser: async (email) => {
-      const ended = [await retireWithKeptData(email), await retireWithKeptData(thunderbirdUser(email))];
-      return ended.includes('retired') ? 'retired' : 'unknown-user';
+      const outcomes = [await retireWithKeptData(email), await retireWithKeptData(thunderbirdUser(email))];
+      return outcomes.includes('retired') ? 'retired' : 'unknown-user';
     },
     endOlderCredentials: async (email, options) => {
-      await steps.endOlderCredentials(email, options);
-      await steps.endOlderCredentials(thunderbirdUser(email), options);
+      await operations.endOlderCredentials(email, options);
+      await operations.endOlderCredentials(thunderbirdUser(email), options);
     },
   };
 }
 
 /** Applies an account event. A deletion revokes all credentials, and a new password revokes the older ones. */
-export async function endCredentials(
-  steps: CredentialSteps,
+export async function revokeServiceCredentials(
+  operations: CredentialOperations,
   { kind, uid, details }: AccountEvent,
   accountsHost: string,
 ): Promise<void> {
   const email = `${uid}@${accountsHost}`;
-  const account = ofWholeAccount(steps);
+  const account = forWholeAccount(operations);
   if (kind === 'delete') await account.retireUser(email);
   if (kind === 'reset' || kind === 'passwordChange')
     await account.endOlderCredentials(email, { generation: Number(details['generation']) });

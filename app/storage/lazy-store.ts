@@ -1,7 +1,7 @@
 /** Opens a store on first use and retries after failures, so that services can start while their store is down. */
 
 import { withTimeout } from '../platform/bounded-calls.ts';
-import { createLogPace, type Log } from '../platform/log.ts';
+import { createLogThrottle, type Log } from '../platform/log.ts';
 import { outsideRequests } from '../platform/request-id.ts';
 import { StoreUnavailable } from './errors.ts';
 
@@ -9,7 +9,7 @@ interface Closable {
   close(): Promise<void>;
 }
 
-interface Pinged {
+interface Pingable {
   ping(): Promise<unknown>;
 }
 
@@ -18,14 +18,14 @@ const RETRY_MS = 250;
 /** Minimum interval between log entries for failed attempts. */
 const LOG_EVERY_MS = 60_000;
 /** How long a call waits for a store that is being opened. */
-const WAIT_MS_MAX = 2000;
+const OPEN_TIMEOUT_MS = 2000;
 /**
  * Number of those waits at startup. The driver waits for each Cassandra node that is down, but a replacement worker
  * must listen within 30 s.
  */
 const FIRST_WAITS_MAX = 12;
 /** Interval of the background retries after a failed start. */
-const LOOK_EVERY_MS = 5000;
+const BACKGROUND_RETRY_MS = 5000;
 const OPENING = 'the store is being opened';
 const CLOSED = 'the store is closed';
 
@@ -46,8 +46,8 @@ export function createLazyStore<Store extends Closable>(
 ): Store {
   let opened: Store | undefined;
   let opening: Promise<Store> | undefined;
-  let failure = { at: Number.NEGATIVE_INFINITY, retryMs: RETRY_MS, refusal: refusalOf(undefined) };
-  const mayLog = createLogPace({ everyMs: LOG_EVERY_MS, now });
+  let failure = { at: Number.NEGATIVE_INFINITY, retryMs: RETRY_MS, refusal: toOpenError(undefined) };
+  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now });
   let closed = false;
 
   const openOnce = async (): Promise<Store> => {
@@ -55,9 +55,9 @@ export function createLazyStore<Store extends Closable>(
       opened = await outsideRequests(open);
       return opened;
     } catch (error) {
-      const isAgain = failure.at !== Number.NEGATIVE_INFINITY;
-      const retryMs = isAgain ? Math.min(retryMsMax, 2 * failure.retryMs) : failure.retryMs;
-      failure = { at: now(), retryMs, refusal: refusalOf(error) };
+      const hasFailedBefore = failure.at !== Number.NEGATIVE_INFINITY;
+      const retryMs = hasFailedBefore ? Math.min(retryMsMax, 2 * failure.retryMs) : failure.retryMs;
+      failure = { at: now(), retryMs, refusal: toOpenError(error) };
       if (mayLog()) log.error({ err: error }, 'the store cannot be opened');
       throw failure.refusal;
     } finally {
@@ -69,7 +69,7 @@ export function createLazyStore<Store extends Closable>(
     if (opened !== undefined) return opened;
     if (opening === undefined && now() - failure.at < failure.retryMs) throw failure.refusal;
     opening ??= openOnce();
-    return withTimeout(opening, WAIT_MS_MAX).catch((error: unknown) => {
+    return withTimeout(opening, OPEN_TIMEOUT_MS).catch((error: unknown) => {
       throw error instanceof StoreUnavailable ? error : new StoreUnavailable(OPENING);
     });
   };
@@ -102,17 +102,17 @@ export function createLazyStore<Store extends Closable>(
  * check does not use the store, so requests would arrive while it still connects. After a failure it retries in the background, so that the
  * first request after an outage need not wait for the connection.
  */
-export async function openAtStart(store: Pinged, lookEveryMs = LOOK_EVERY_MS): Promise<void> {
+export async function openAtStart(store: Pingable, retryIntervalMs = BACKGROUND_RETRY_MS): Promise<void> {
   let refusal: string | undefined = OPENING;
-  for (let wait = 0; wait < FIRST_WAITS_MAX && refusal === OPENING; wait += 1) refusal = await refusalOfPing(store);
-  const lookAgain = (last: string | undefined): void => {
+  for (let wait = 0; wait < FIRST_WAITS_MAX && refusal === OPENING; wait += 1) refusal = await pingError(store);
+  const scheduleRetry = (last: string | undefined): void => {
     if (last === undefined || last === CLOSED) return;
-    setTimeout(() => void refusalOfPing(store).then(lookAgain), lookEveryMs).unref();
+    setTimeout(() => void pingError(store).then(scheduleRetry), retryIntervalMs).unref();
   };
-  lookAgain(refusal);
+  scheduleRetry(refusal);
 }
 
-function refusalOfPing(store: Pinged): Promise<string | undefined> {
+function pingError(store: Pingable): Promise<string | undefined> {
   return store.ping().then(
     () => undefined,
     (error: unknown) => (error instanceof StoreUnavailable ? error.message : ''),
@@ -120,7 +120,7 @@ function refusalOfPing(store: Pinged): Promise<string | undefined> {
 }
 
 /** Creates the error for callers, with only the public reason. The full cause is logged separately. */
-function refusalOf(error: unknown): StoreUnavailable {
+function toOpenError(error: unknown): StoreUnavailable {
   const publicReason = error instanceof StoreUnavailable ? error.publicReason : undefined;
   return new StoreUnavailable('the store cannot be opened', { publicReason });
 }

@@ -8,7 +8,7 @@ import { normalizeEmail } from '../accounts/email-address.ts';
  * or decomposed.
  * @returns the candidates, most likely first. Empty for the usual address that has only one spelling.
  */
-export function olderKeys(email: string): readonly string[] {
+export function legacyEmailKeys(email: string): readonly string[] {
   const normal = normalizeEmail(email);
   // Earlier releases lowercased the domain before converting it to ASCII, which yields a different domain if a word
   // ends with Σ.

@@ -3,7 +3,7 @@
 import type { Log } from '../platform/log.ts';
 import type { AssignmentReader, AssignmentStore } from './assignment-ports.ts';
 import { createCassandraAssignmentReader } from './cassandra/assignments/reader.ts';
-import { openRing } from './cassandra/open-ring.ts';
+import { connectCassandra } from './cassandra/open-ring.ts';
 import { createCassandraReader } from './cassandra/reader.ts';
 import { createCassandraStore } from './cassandra/store.ts';
 import { createLazyStore } from './lazy-store.ts';
@@ -17,7 +17,7 @@ import type { Database } from './sql/schema.ts';
 import { createSqlStore } from './sql/store.ts';
 
 /** Maximum backoff between attempts. Opening a file is cheap, but Cassandra hashes the password on every login. */
-const RETRY_MS_MAX = { sqlite: 250, cassandra: 5000 } as const;
+const MAX_BACKOFF_MS = { sqlite: 250, cassandra: 5000 } as const;
 
 interface OpenReaderOptions {
   readonly settings: StoreSettings;
@@ -33,10 +33,10 @@ export function openReader({ settings, now, log }: OpenReaderOptions): AccountRe
       case 'sqlite':
         return createSqlReader(openSqlite({ file: settings.SQLITE_FILE, readOnly: true }));
       case 'cassandra':
-        return createCassandraReader(await openRing({ settings, now, log }));
+        return createCassandraReader(await connectCassandra({ settings, now, log }));
     }
   };
-  return createLazyStore(open, { now, log, retryMsMax: RETRY_MS_MAX[settings.STORE] });
+  return createLazyStore(open, { now, log, retryMsMax: MAX_BACKOFF_MS[settings.STORE] });
 }
 
 /** Opens an assignment reader for token servers, like {@link openReader}. */
@@ -46,10 +46,10 @@ export function openAssignmentReader({ settings, now, log }: OpenReaderOptions):
       case 'sqlite':
         return createAssignmentReader(openSqlite({ file: settings.SQLITE_FILE, readOnly: true }));
       case 'cassandra':
-        return createCassandraAssignmentReader({ ...(await openRing({ settings, now, log })), now });
+        return createCassandraAssignmentReader({ ...(await connectCassandra({ settings, now, log })), now });
     }
   };
-  return createLazyStore(open, { now, log, retryMsMax: RETRY_MS_MAX[settings.STORE] });
+  return createLazyStore(open, { now, log, retryMsMax: MAX_BACKOFF_MS[settings.STORE] });
 }
 
 interface OpenStoreOptions extends OpenReaderOptions {
@@ -72,14 +72,14 @@ export function openStore({ settings, migrate, now, log, ...options }: OpenStore
         return openEmbedded(settings.SQLITE_FILE, { ...options, migrate, now });
       case 'cassandra':
         return createCassandraStore({
-          ...(await openRing({ settings, now, log })),
+          ...(await connectCassandra({ settings, now, log })),
           region: options.region,
           sessionIdleMs: options.sessionIdleMs,
           now,
         });
     }
   };
-  return createLazyStore(open, { now, log, retryMsMax: RETRY_MS_MAX[settings.STORE] });
+  return createLazyStore(open, { now, log, retryMsMax: MAX_BACKOFF_MS[settings.STORE] });
 }
 
 async function openEmbedded(
@@ -95,7 +95,7 @@ async function openEmbedded(
   try {
     const connection = openSqlite({ file, readOnly: false });
     store = createSqlStore({ connection, ...options });
-    await (migrate ? migrateToLatest(connection.database) : refuseOtherSchema(connection.database));
+    await (migrate ? migrateToLatest(connection.database) : assertSchemaIsCurrent(connection.database));
     return { ...store, close };
   } catch (error) {
     await close();
@@ -103,7 +103,8 @@ async function openEmbedded(
   }
 }
 
-async function refuseOtherSchema(database: Database): Promise<void> {
-  const steps = await pendingMigrations(database);
-  if (steps.length > 0) throw new MigrationRefused(`the store's schema lacks ${steps.join(', ')}: migrate it first`);
+async function assertSchemaIsCurrent(database: Database): Promise<void> {
+  const pending = await pendingMigrations(database);
+  if (pending.length > 0)
+    throw new MigrationRefused(`the store's schema lacks ${pending.join(', ')}: migrate it first`);
 }

@@ -239,7 +239,7 @@ export interface AccountStore extends AccountReader, MailStore {
    */
   takeFeed(
     reader: string,
-    turn: { holder: string; now: number; heldUntil: number; cursor: string | undefined },
+    lease: { holder: string; now: number; heldUntil: number; cursor: string | undefined },
   ): Promise<{ readonly cursor: string | undefined } | undefined>;
 
   /**

@@ -6,7 +6,7 @@ import {
   addresses,
   fixedPort,
   integerFrom,
-  type Need,
+  type ReportIssue,
   regionName,
   secretReference,
   withRole,
@@ -68,10 +68,10 @@ const storeKind = z.enum(['sqlite', 'cassandra'], { error: 'sqlite or cassandra 
 
 /** Returns the store settings to spread into a role's schema. The schema's check must call `checkStore`. */
 export function storeSettings<Role extends string>(role: Role) {
-  const members = Object.values(STORES).flatMap((settings) => Object.entries<z.ZodType>(settings));
+  const fields = Object.values(STORES).flatMap((settings) => Object.entries<z.ZodType>(settings));
   return withRole(role, {
     STORE: storeKind.describe('which store holds the accounts'),
-    ...(Object.fromEntries(members.map(([name, setting]) => [name, setting.optional()])) as {
+    ...(Object.fromEntries(fields.map(([name, setting]) => [name, setting.optional()])) as {
       [Name in keyof EveryStore]: z.ZodOptional<EveryStore[Name]>;
     }),
   });
@@ -81,11 +81,11 @@ export function storeSettings<Role extends string>(role: Role) {
  * Checks that the selected store has all its settings, and that the settings of other stores are unset or at their
  * defaults.
  */
-export function checkStore(role: string, settings: Readonly<Record<string, unknown>>, need: Need): void {
+export function checkStore(role: string, settings: Readonly<Record<string, unknown>>, need: ReportIssue): void {
   const chosen = settings[`${role}_STORE`];
-  for (const [kind, members] of Object.entries(STORES)) {
-    for (const [member, setting] of Object.entries<z.ZodType>(members)) {
-      const name = `${role}_${member}`;
+  for (const [kind, fields] of Object.entries(STORES)) {
+    for (const [field, setting] of Object.entries<z.ZodType>(fields)) {
+      const name = `${role}_${field}`;
       const byDefault = setting instanceof z.ZodDefault ? setting.def.defaultValue : undefined;
       if (kind === chosen && settings[name] === undefined) need(name, `is needed by the store ${kind}`);
       if (kind !== chosen && settings[name] !== byDefault) need(name, `none with the store ${chosen}`);
@@ -100,6 +100,6 @@ export function storeOf<Role extends string>(
 ): StoreSettings {
   const values: Readonly<Record<string, unknown>> = settings;
   const kind: StoreKind = settings[`${role}_STORE`];
-  const own = Object.keys(STORES[kind]).map((member) => [member, values[`${role}_${member}`]]);
+  const own = Object.keys(STORES[kind]).map((field) => [field, values[`${role}_${field}`]]);
   return { STORE: kind, ...Object.fromEntries(own) } as StoreSettings;
 }

@@ -13,18 +13,18 @@ export const LAST_MODIFIED = 'x-last-modified';
 export const TIMESTAMP = 'x-weave-timestamp';
 
 /** Sends serialized JSON. Mobile clients fail on any response without `X-Last-Modified`. */
-export function answerJson(reply: FastifyReply, lastModified: number, body: string): FastifyReply {
+export function sendJson(reply: FastifyReply, lastModified: number, body: string): FastifyReply {
   return reply.header(LAST_MODIFIED, timeText(lastModified)).type('application/json').send(body);
 }
 
 /** Sends the response to a write, using the write's timestamp as the server time too. */
-export function answerChange(reply: FastifyReply, time: number, body: string): FastifyReply {
-  return answerJson(reply.header(TIMESTAMP, timeText(time)), time, body);
+export function sendWriteResult(reply: FastifyReply, time: number, body: string): FastifyReply {
+  return sendJson(reply.header(TIMESTAMP, timeText(time)), time, body);
 }
 
 /** Builds a JSON object from already serialized values. */
-export function jsonObject(members: Iterable<readonly [string, string | number]>): string {
-  return `{${Array.from(members, ([name, value]) => `${JSON.stringify(name)}:${value}`).join(',')}}`;
+export function jsonObject(entries: Iterable<readonly [string, string | number]>): string {
+  return `{${Array.from(entries, ([name, value]) => `${JSON.stringify(name)}:${value}`).join(',')}}`;
 }
 
 export function recordText({ id, modified, sortindex, payload }: StoredRecord): string {

@@ -11,14 +11,14 @@ import { StorageRefused } from './refused.ts';
 import type { RevokedUsers } from './store/revoked-users.ts';
 
 /** Token cache size. Tokens last about an hour, so this covers 1,000 users with several devices each. */
-const TOKENS_KNOWN_MAX = 5000;
+const TOKEN_CACHE_SIZE = 5000;
 /**
  * The methods denied to revoked tokens. Reads and deletes use no disk space, and the purge job deletes with such
  * tokens.
  */
 const UPLOADS: ReadonlySet<string> = new Set(['PUT', 'POST']);
 
-interface KnownToken {
+interface VerifiedToken {
   readonly uid: number;
   /** Seconds since the epoch. */
   readonly expires: number;
@@ -44,13 +44,13 @@ interface AuthenticationOptions {
  */
 export function createAuthentication(options: AuthenticationOptions): (request: FastifyRequest) => Promise<number> {
   const { secrets, revoked, now } = options;
-  const known = new LRUCache<string, KnownToken>({ max: TOKENS_KNOWN_MAX });
+  const cache = new LRUCache<string, VerifiedToken>({ max: TOKEN_CACHE_SIZE });
 
-  const tokenOf = async (id: string): Promise<KnownToken> => {
+  const tokenOf = async (id: string): Promise<VerifiedToken> => {
     const current = await secrets.current();
-    const before = known.get(id);
-    if (before !== undefined && current.some((one) => isSame(one, before.signedBy))) return before;
-    const opened = openWith(id, current) ?? openWith(id, await secrets.renewed());
+    const cached = cache.get(id);
+    if (cached !== undefined && current.some((one) => isSame(one, cached.signedBy))) return cached;
+    const opened = verifyToken(id, current) ?? verifyToken(id, await secrets.renewed());
     if (opened === undefined) throw unauthorized('the token is not signed with a secret of this node');
     const { payload, key, signedBy } = opened;
     const { uid, expires, node } = payload;
@@ -59,7 +59,7 @@ export function createAuthentication(options: AuthenticationOptions): (request: 
     const url = new URL(signedBy.node);
     const address = { host: url.hostname, port: portOf(url), prefix: pathPrefixOf(signedBy.node) };
     const token = { uid: uid as number, expires, key: Buffer.from(key), signedBy, address };
-    known.set(id, token);
+    cache.set(id, token);
     return token;
   };
 
@@ -94,7 +94,7 @@ function isSignedBody(
 /**
  * Verifies the token against each secret. Nodes may share a secret, so a match for the token's own node is preferred.
  */
-function openWith(id: string, secrets: readonly NodeSecret[]) {
+function verifyToken(id: string, secrets: readonly NodeSecret[]) {
   const opened = secrets.flatMap((signedBy) => {
     const token = openServiceToken(id, signedBy.secret);
     return token === undefined ? [] : [{ ...token, signedBy }];

@@ -12,9 +12,9 @@ const USERS_MAX = 16;
 const storageUser = z.strictObject({ uid: z.int().positive(), node: z.string() });
 export const callInput = z.strictObject({ users: z.array(storageUser).max(USERS_MAX) });
 /** The status code returned if any of the users belongs to another node. */
-export const OF_ANOTHER_NODE = 409;
+export const WRONG_NODE_STATUS = 409;
 /** Stored bytes per collection. */
-const usageAnswer = z.object({ collections: userKeyed(z.string(), z.int().nonnegative()) });
+const usageResponse = z.object({ collections: userKeyed(z.string(), z.int().nonnegative()) });
 
 /** A user's uid and assigned storage node. */
 export type StorageUser = z.infer<typeof storageUser>;
@@ -38,9 +38,9 @@ export interface StorageClient {
 export function createStorageClient(caller: ServiceCaller): StorageClient {
   const call = async (path: string, users: readonly StorageUser[]) => {
     const { statusCode, body } = await caller.call(path, { users });
-    if (statusCode === OF_ANOTHER_NODE) return undefined;
+    if (statusCode === WRONG_NODE_STATUS) return undefined;
     if (statusCode !== 200) throw new NeighbourUnavailable(`the storage service rejected ${path} with ${statusCode}`);
-    return usageAnswer.parse(body).collections;
+    return usageResponse.parse(body).collections;
   };
   return {
     usage: (users) => call(STORAGE_CALLS.usage, users),

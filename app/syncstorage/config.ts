@@ -4,10 +4,10 @@ import * as z from 'zod';
 import {
   absolutePath,
   checkTlsFiles,
+  createIssueReporter,
   type Environment,
   httpUrl,
   integerFrom,
-  needOf,
   readConfig,
   secretReference,
   serviceSettings,
@@ -35,10 +35,10 @@ const SYNCSTORAGE_SETTINGS = z
   })
   .check((payload) => {
     const { value } = payload;
-    const need = needOf(payload);
-    checkTlsFiles('SYNCSTORAGE', value, need);
+    const report = createIssueReporter(payload);
+    checkTlsFiles('SYNCSTORAGE', value, report);
     if ((value.SYNCSTORAGE_URL === undefined) !== (value.SYNCSTORAGE_DBWRITER_SECRET === undefined))
-      need('SYNCSTORAGE_URL', 'must be set together with SYNCSTORAGE_DBWRITER_SECRET');
+      report('SYNCSTORAGE_URL', 'must be set together with SYNCSTORAGE_DBWRITER_SECRET');
   });
 
 export type SyncstorageConfig = Readonly<z.infer<typeof SYNCSTORAGE_SETTINGS>>;

@@ -6,9 +6,9 @@ import { secretsOf } from '../assignments/node-secrets.ts';
 import type { SigningSecret } from '../assignments/signing-secret.ts';
 import type { Log } from '../platform/log.ts';
 
-const FRESH_MS = 10_000;
+const CACHE_TTL_MS = 10_000;
 /** Minimum interval between reloads triggered by unrecognized tokens. */
-const RENEWED_EVERY_MS = 1000;
+const MIN_RELOAD_INTERVAL_MS = 1000;
 
 /** A token signing secret and the node address for which it is valid. */
 export interface NodeSecret {
@@ -33,28 +33,28 @@ interface NodeSecretsOptions {
 }
 
 export function createNodeSecrets({ nodes, readSecret, now, log }: NodeSecretsOptions): NodeSecretsReader {
-  let known: readonly NodeSecret[] | undefined;
+  let cached: readonly NodeSecret[] | undefined;
   let readAt = Number.NEGATIVE_INFINITY;
   let reading: Promise<void> | undefined;
   const read = async () => {
     try {
       const { nodeSecrets } = await readSecret();
-      known = nodes.flatMap((node) => secretsOf(nodeSecrets, node).map((secret) => ({ node, secret })));
+      cached = nodes.flatMap((node) => secretsOf(nodeSecrets, node).map((secret) => ({ node, secret })));
     } catch (error) {
       // Fail rather than return no secrets, because a 401 makes mobile clients discard their sync state.
-      if (known === undefined) throw error;
+      if (cached === undefined) throw error;
       log.error({ err: error }, 'failed to reload the storage node secrets: using the cached ones');
     } finally {
       readAt = now();
       reading = undefined;
     }
   };
-  const notOlderThan = async (ageMsMax: number) => {
-    if (known === undefined || now() - readAt >= ageMsMax) {
+  const notOlderThan = async (maxAgeMs: number) => {
+    if (cached === undefined || now() - readAt >= maxAgeMs) {
       reading ??= read();
       await reading;
     }
-    return known ?? [];
+    return cached ?? [];
   };
-  return { current: () => notOlderThan(FRESH_MS), renewed: () => notOlderThan(RENEWED_EVERY_MS) };
+  return { current: () => notOlderThan(CACHE_TTL_MS), renewed: () => notOlderThan(MIN_RELOAD_INTERVAL_MS) };
 }

@@ -3,7 +3,7 @@
 /** The numeric codes sent as error bodies. `other` covers errors without a specific code. */
 export const REASONS = { other: 0, invalidRecord: 8, overQuota: 14, tooLarge: 17 } as const;
 
-interface Refusal {
+interface StorageErrorOptions {
   readonly statusCode: number;
   readonly reason?: keyof typeof REASONS;
   /** The resource's last-modified time, for responses in which the client needs it. */
@@ -16,7 +16,7 @@ export class StorageRefused extends Error {
   readonly reason: keyof typeof REASONS;
   readonly lastModified: number | undefined;
   /** @param message only logged. Clients receive just the numeric code. */
-  constructor(message: string, { statusCode, reason = 'other', lastModified }: Refusal) {
+  constructor(message: string, { statusCode, reason = 'other', lastModified }: StorageErrorOptions) {
     super(message);
     this.statusCode = statusCode;
     this.reason = reason;

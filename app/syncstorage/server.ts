@@ -2,7 +2,7 @@
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { createHttpServer, type HttpServerOptions, registerProbes } from '../platform/http-server.ts';
-import { createLogPace, type Log } from '../platform/log.ts';
+import { createLogThrottle, type Log } from '../platform/log.ts';
 import { readReleaseVersion } from '../platform/version.ts';
 import { LAST_MODIFIED, TIMESTAMP } from './answers.ts';
 import { signatureErrorOf } from './call-signature.ts';
@@ -23,9 +23,9 @@ const RETRY_AFTER_SECONDS = 10;
  * A 404 for one of these paths makes clients wipe their server data. They fail to match a route only if a proxy
  * rewrites paths.
  */
-const ASKED_FIRST = /\/(?:info\/collections|storage\/(?:meta\/global|crypto\/keys))\/?(?:\?|$)/;
+const WIPE_ON_404_PATHS = /\/(?:info\/collections|storage\/(?:meta\/global|crypto\/keys))\/?(?:\?|$)/;
 /** Allows a 2.5 MB upload over a slow connection. A client would retry a timed-out upload indefinitely. */
-const REQUEST_MS_MAX = 120_000;
+const REQUEST_TIMEOUT_MS = 120_000;
 const HEALTH_LOG_EVERY_MS = 10_000;
 /** Body limit for dbwriter calls. Uploads have a separate limit. */
 const CALL_BYTES_MAX = 65_536;
@@ -53,12 +53,12 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
   const { report, summarize } = createFailureLog(log, now);
   const app = createHttpServer({
     bodyBytesMax: CALL_BYTES_MAX,
-    requestMsMax: REQUEST_MS_MAX,
+    requestMsMax: REQUEST_TIMEOUT_MS,
     drainMs,
     tls,
     answerUnroutable: (_error, _request, reply) => {
       report({ statusCode: 404, reason: 'the path cannot be decoded' });
-      answerRefusal(reply.header(TIMESTAMP, clock()), new StorageRefused('no such path', { statusCode: 404 }));
+      sendError(reply.header(TIMESTAMP, clock()), new StorageRefused('no such path', { statusCode: 404 }));
     },
     malformedAnswer: { headers: () => ({ [TIMESTAMP]: clock() }), body: '0' },
   });
@@ -80,7 +80,7 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
     done(request.is404 ? unknownPath(request, options.addresses) : undefined);
   });
   app.addHook('onSend', (request, reply, _payload, done) => {
-    if (hasCostlyRest(request)) reply.header('connection', 'close');
+    if (isCostlyToDrain(request)) reply.header('connection', 'close');
     // Discarding an unread body also costs time and memory.
     if (!request.raw.complete && 'content-length' in request.headers) paceBody(request.raw);
     if (!reply.hasHeader(TIMESTAMP)) {
@@ -95,8 +95,8 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
     if (failure !== undefined) report({ ...failure, request });
     done();
   });
-  app.setErrorHandler((error, _request, reply) => answerRefusal(reply, asRefusal(error)));
-  const mayLogHealth = createLogPace({ everyMs: HEALTH_LOG_EVERY_MS, now });
+  app.setErrorHandler((error, _request, reply) => sendError(reply, toStorageError(error)));
+  const mayLogHealth = createLogThrottle({ everyMs: HEALTH_LOG_EVERY_MS, now });
   const version = readReleaseVersion();
   registerProbes(app, {
     version,
@@ -126,7 +126,7 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
 }
 
 function unknownPath({ url }: FastifyRequest, addresses: readonly string[]): StorageRefused {
-  return ASKED_FIRST.test(url)
+  return WIPE_ON_404_PATHS.test(url)
     ? unavailable(`a proxy changes the paths below ${addresses.at(-1)}`)
     : new StorageRefused('no such path', { statusCode: 404 });
 }
@@ -135,14 +135,14 @@ function unknownPath({ url }: FastifyRequest, addresses: readonly string[]): Sto
  * Whether the unread remainder of the body is chunked or oversized. Node drains it so that the client can read the
  * response, which is expensive in those cases.
  */
-function hasCostlyRest({ raw, headers }: FastifyRequest): boolean {
+function isCostlyToDrain({ raw, headers }: FastifyRequest): boolean {
   const isCostly = 'transfer-encoding' in headers || Number(headers['content-length']) > LIMITS.max_request_bytes;
   return isCostly && !raw.complete;
 }
 
 /** @returns undefined for the outcomes of an ordinary sync */
 function failureOf(thrown: unknown): Failure | undefined {
-  const { statusCode, message: reason } = asRefusal(thrown);
+  const { statusCode, message: reason } = toStorageError(thrown);
   if (thrown instanceof NoSuchRecord || statusCode === 304) return undefined;
   return { statusCode, reason, error: statusCode >= 500 && !(thrown instanceof StorageRefused) ? thrown : undefined };
 }
@@ -151,7 +151,7 @@ function failureOf(thrown: unknown): Failure | undefined {
  * Maps an error to a response. Server errors become 503 with `Retry-After`, because a single 500 makes Firefox back off
  * for up to 30 minutes.
  */
-function asRefusal(thrown: unknown): StorageRefused {
+function toStorageError(thrown: unknown): StorageRefused {
   if (thrown instanceof StorageRefused) return thrown;
   const { statusCode = 503, message } = thrown as { statusCode?: number; message: string };
   if (statusCode === 413) return new StorageRefused(message, { statusCode, reason: 'tooLarge' });
@@ -159,7 +159,7 @@ function asRefusal(thrown: unknown): StorageRefused {
   return new StorageRefused(message, { statusCode: statusCode < 500 ? 400 : 503 });
 }
 
-function answerRefusal(reply: FastifyReply, { statusCode, reason, lastModified }: StorageRefused): FastifyReply {
+function sendError(reply: FastifyReply, { statusCode, reason, lastModified }: StorageRefused): FastifyReply {
   if (lastModified !== undefined) reply.header(LAST_MODIFIED, timeText(lastModified));
   if (statusCode === 503) reply.header('retry-after', RETRY_AFTER_SECONDS);
   if (statusCode === 401) reply.header('www-authenticate', 'Hawk');

@@ -7,7 +7,7 @@ import type { FastifyError, FastifyInstance } from 'fastify';
 import type { Log } from '../platform/log.ts';
 import type { PairSecrets } from '../platform/secrets.ts';
 import { createServiceCallVerifier } from '../platform/service-call/verifier.ts';
-import { callInput, OF_ANOTHER_NODE, STORAGE_CALLS } from './client.ts';
+import { callInput, STORAGE_CALLS, WRONG_NODE_STATUS } from './client.ts';
 import type { StorageReader } from './store/reader.ts';
 import type { RevokedUsers } from './store/revoked-users.ts';
 import type { StorageWriter } from './store/writer.ts';
@@ -48,33 +48,33 @@ export function registerServiceCalls(app: FastifyInstance, options: ServiceCallO
       if (statusCode >= 500) reply.header('retry-after', RETRY_AFTER_SECONDS);
       return reply.code(statusCode).send({ error: message });
     });
-    const answer = (path: string, collectionsOf: (uids: readonly number[]) => Readonly<Record<string, number>>) =>
+    const addRoute = (path: string, collectionsOf: (uids: readonly number[]) => Readonly<Record<string, number>>) =>
       calls.post(path, async (request) => {
         verifier.verify(request);
         const { data } = callInput.safeParse(request.body);
-        if (data === undefined) throw refusal(400, 'wrong input');
+        if (data === undefined) throw httpError(400, 'wrong input');
         if (!data.users.every(({ node }) => addresses.includes(node)))
-          throw refusal(OF_ANOTHER_NODE, 'a user of another node');
+          throw httpError(WRONG_NODE_STATUS, 'a user of another node');
         return { collections: collectionsOf(data.users.map(({ uid }) => uid)) };
       });
-    answer(STORAGE_CALLS.usage, (uids) => {
+    addRoute(STORAGE_CALLS.usage, (uids) => {
       const collections = new Map<string, number>();
       for (const [name, bytes] of uids.flatMap((uid) => [...reader.usage(uid)]))
         collections.set(name, (collections.get(name) ?? 0) + bytes);
       return Object.fromEntries(collections);
     });
-    answer(STORAGE_CALLS.deletion, (uids) => {
+    addRoute(STORAGE_CALLS.deletion, (uids) => {
       for (const uid of uids) writer.deleteCollections(uid);
       return {};
     });
     if (revoked !== undefined)
-      answer(STORAGE_CALLS.revocation, (uids) => {
+      addRoute(STORAGE_CALLS.revocation, (uids) => {
         revoked.add(uids);
         return {};
       });
   });
 }
 
-function refusal(statusCode: number, message: string): Error {
+function httpError(statusCode: number, message: string): Error {
   return Object.assign(new Error(message), { statusCode });
 }

@@ -5,7 +5,7 @@ import type { Count } from '../platform/figures.ts';
 import type { Assignment, AssignmentReader } from '../storage/assignment-ports.ts';
 import type { AssignmentWriter } from '../storage/commands/table.ts';
 import { StoreUnavailable } from '../storage/errors.ts';
-import type { Proof } from './proofs/proof.ts';
+import type { VerifiedIdentity } from './proofs/proof.ts';
 import { refusedUser, TokenRefused } from './token-errors.ts';
 
 interface AssigningOptions {
@@ -23,7 +23,7 @@ interface AssignedUser extends UserClaims, Pick<Assignment, 'uid' | 'node'> {
 
 interface Request {
   readonly service: string;
-  readonly proof: Proof;
+  readonly proof: VerifiedIdentity;
 }
 
 /** Creates the function that resolves a user's node. It throws TokenRefused or StoreUnavailable. */
@@ -63,8 +63,8 @@ async function assign(
   });
   switch (assigned.outcome) {
     case 'settled': {
-      const { outcome: _settled, generation, keysChangedAt, ...place } = assigned;
-      return { ...place, generation: BigInt(generation), keysChangedAt: BigInt(keysChangedAt) };
+      const { outcome: _settled, generation, keysChangedAt, ...assignment } = assigned;
+      return { ...assignment, generation: BigInt(generation), keysChangedAt: BigInt(keysChangedAt) };
     }
     case 'refused':
       throw refusedUser(assigned.refusal);

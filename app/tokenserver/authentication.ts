@@ -1,20 +1,23 @@
 /** Authenticates a request with BrowserID or OAuth, depending on its Authorization scheme. */
 
 import type { IncomingHttpHeaders } from 'node:http';
-import { type KeyId, type Proof, readClientState, readKeyId } from './proofs/proof.ts';
+import { type KeyId, readClientState, readKeyId, type VerifiedIdentity } from './proofs/proof.ts';
 import { TokenRefused } from './token-errors.ts';
 
-export interface Provers {
-  readonly browserid: (assertion: string, clientState: string) => Promise<Proof>;
+export interface Authenticators {
+  readonly browserid: (assertion: string, clientState: string) => Promise<VerifiedIdentity>;
   /** Undefined if bearer tokens are disabled. */
-  readonly oauth: ((token: string, keyId: KeyId | undefined) => Promise<Proof>) | undefined;
+  readonly oauth: ((token: string, keyId: KeyId | undefined) => Promise<VerifiedIdentity>) | undefined;
 }
 
 /** Clients from 2012 send `Browser-ID`. */
 const SCHEMES = ['browserid', 'browser-id', 'bearer'];
 
 /** Verifies the request's credentials and returns the identity. @throws TokenRefused or VerifierUnavailable. */
-export async function authenticate(headers: IncomingHttpHeaders, { browserid, oauth }: Provers): Promise<Proof> {
+export async function authenticate(
+  headers: IncomingHttpHeaders,
+  { browserid, oauth }: Authenticators,
+): Promise<VerifiedIdentity> {
   // Client test suites expect this header to be validated before the credentials.
   const clientState = readClientState(textOf(headers['x-client-state']));
   const [, scheme = '', credentials = ''] = /^\s*(\S+)\s+(.*)$/.exec(headers.authorization ?? '') ?? [];

@@ -5,13 +5,13 @@ import { isLoopback } from '../platform/addresses.ts';
 import {
   callSettings,
   checkTlsFiles,
+  createIssueReporter,
   type Environment,
   flag,
   httpUrl,
   integerFrom,
-  type Need,
-  needOf,
   oneOf,
+  type ReportIssue,
   readConfig,
   secretReference,
   serviceSettings,
@@ -88,7 +88,7 @@ export const TOKENSERVER_SETTINGS = z
   })
   .check((payload) => {
     const { value } = payload;
-    const need = needOf(payload);
+    const need = createIssueReporter(payload);
     checkStore('TOKENSERVER', value, need);
     checkTlsFiles('TOKENSERVER', value, need);
     if (value.TOKENSERVER_WEBHOOK_AUDIENCE !== undefined && value.TOKENSERVER_OAUTH_URL === undefined)
@@ -101,7 +101,7 @@ export const TOKENSERVER_SETTINGS = z
 export type TokenserverConfig = Readonly<z.infer<typeof TOKENSERVER_SETTINGS>>;
 
 /** Validates the settings of a publicly reachable service. */
-function checkPublic(value: TokenserverConfig, need: Need): void {
+function checkPublic(value: TokenserverConfig, need: ReportIssue): void {
   const urls = ['TOKENSERVER_PUBLIC_URL', 'TOKENSERVER_ACCOUNTS_URL', 'TOKENSERVER_OAUTH_URL'] as const;
   for (const name of urls)
     if (value[name]?.startsWith('http:') === true) need(name, `an https URL in ${value.TOKENSERVER_ENVIRONMENT}`);

@@ -8,17 +8,17 @@ import { TOKEN_ERRORS, TokenRefused, tokenErrorBody } from './token-errors.ts';
 
 const RETRY_AFTER_SECONDS = 30;
 /** Jitter, so that clients rejected together do not all retry at the same time. */
-const RETRY_SPREAD_SECONDS = 10;
+const RETRY_JITTER_SECONDS = 10;
 const REASON_CHARACTERS_MAX = 200;
 
 /** Registers the error and not-found handlers. */
-export function answerErrors(app: FastifyInstance, log: Log): void {
-  app.setErrorHandler((error, request, reply) => answerError(error, { request, reply, log }));
-  app.setNotFoundHandler((request, reply) => answerError(new TokenRefused('NOT_FOUND'), { request, reply, log }));
+export function registerErrorHandlers(app: FastifyInstance, log: Log): void {
+  app.setErrorHandler((error, request, reply) => sendError(error, { request, reply, log }));
+  app.setNotFoundHandler((request, reply) => sendError(new TokenRefused('NOT_FOUND'), { request, reply, log }));
 }
 
 /** Logs an error and sends its response. The details of an unexpected error are only logged. */
-export function answerError(
+export function sendError(
   thrown: unknown,
   { request, reply, log }: { request: FastifyRequest; reply: FastifyReply; log: Log },
 ): FastifyReply {
@@ -29,18 +29,18 @@ export function answerError(
     const line = { err: cause, code: refused.code, reason: refused.reason, route: request.routeOptions.url };
     if (statusCode === 503) log.warn(line, 'returned 503: a dependency is unavailable');
     else log.error(line, 'a request failed');
-  } else log.info(refusalLine(refused, request), 'refused a request');
+  } else log.info(rejectionLogFields(refused, request), 'refused a request');
   if (statusCode === 503)
-    reply.header('retry-after', RETRY_AFTER_SECONDS + Math.floor(Math.random() * RETRY_SPREAD_SECONDS));
+    reply.header('retry-after', RETRY_AFTER_SECONDS + Math.floor(Math.random() * RETRY_JITTER_SECONDS));
   if (refused.code === 'UNSUPPORTED_SCHEME') reply.header('www-authenticate', 'BrowserID');
   return reply.code(statusCode).header('content-type', 'application/json').send(tokenErrorBody(refused));
 }
 
-function refusalLine({ code, reason, cause }: TokenRefused, { routeOptions }: FastifyRequest) {
+function rejectionLogFields({ code, reason, cause }: TokenRefused, { routeOptions }: FastifyRequest) {
   const { statusCode, description } = TOKEN_ERRORS[code];
   // Fastify's message about a malformed URL quotes it, and jose's may quote a field of a token.
-  const told = cause instanceof Error && routeOptions.url !== undefined ? cause.message : description;
-  return { route: routeOptions.url, statusCode, code, reason: reason ?? told.slice(0, REASON_CHARACTERS_MAX) };
+  const message = cause instanceof Error && routeOptions.url !== undefined ? cause.message : description;
+  return { route: routeOptions.url, statusCode, code, reason: reason ?? message.slice(0, REASON_CHARACTERS_MAX) };
 }
 
 function asRefused(thrown: unknown): TokenRefused {

@@ -21,14 +21,14 @@ export interface HeaderOptions {
 
 /** Builds the headers for one response. */
 export function commonHeaders({ cors, backoffPercent, backoffSeconds, now }: HeaderOptions): Record<string, string> {
-  const isLater = backoffPercent > 0 && Math.random() * 100 < backoffPercent;
-  const later = String(backoffSeconds);
+  const sendsBackoff = backoffPercent > 0 && Math.random() * 100 < backoffPercent;
+  const backoff = String(backoffSeconds);
   return {
     'content-type': 'application/json',
     'x-timestamp': String(Math.floor(now() / 1000)),
     'x-content-type-options': 'nosniff',
     'cache-control': 'no-store',
-    ...(isLater ? { 'x-backoff': later, 'x-weave-backoff': later } : {}),
+    ...(sendsBackoff ? { 'x-backoff': backoff, 'x-weave-backoff': backoff } : {}),
     ...(cors ? { 'access-control-allow-origin': '*', 'access-control-expose-headers': 'X-Timestamp' } : {}),
   };
 }

@@ -3,9 +3,9 @@
 import type { FastifyInstance } from 'fastify';
 import { Agent } from 'undici';
 import { signingSecretSchema } from '../assignments/signing-secret.ts';
-import { describedKey } from '../browserid/verification-key.ts';
+import { serializedKeySchema } from '../browserid/verification-key.ts';
 import { LOADTEST_HOST, wellKnownKey } from '../loadtest/assertion-maker.ts';
-import { type Count, figures } from '../platform/figures.ts';
+import { type Count, processMetrics } from '../platform/figures.ts';
 import { createGuardedAgent } from '../platform/guarded-agent.ts';
 import { listeningPort, tlsFiles } from '../platform/http-server.ts';
 import { logListening, runService } from '../platform/lifecycle.ts';
@@ -23,15 +23,15 @@ import { createAssigner } from './assigning.ts';
 import { readTokenserverConfig, type TokenserverConfig, WELL_KNOWN_KEY } from './config.ts';
 import { discoveryOf } from './discovery.ts';
 import { createMinter } from './minting.ts';
-import { createBrowserIdProver } from './proofs/browserid.ts';
+import { createBrowserIdAuthenticator } from './proofs/browserid.ts';
 import { createIssuers } from './proofs/issuers.ts';
 import { createTokenServer } from './server.ts';
 import { type AssertionVerifier, createAssertionVerifier, createCanary } from './signature-verifier.ts';
 
 const CONNECTIONS_MAX = 32;
 const ISSUER_CONNECTIONS_MAX = 8;
-const ISSUER_MS_MAX = 5000;
-const ISSUER_ANSWER_BYTES_MAX = 65_536;
+const ISSUER_TIMEOUT_MS = 5000;
+const MAX_ISSUER_RESPONSE_BYTES = 65_536;
 
 await runService({
   name: 'tokenserver',
@@ -52,14 +52,14 @@ await runService({
     });
     const writer = createRemoteWriter(ASSIGNMENT_COMMANDS, { caller });
     const reader = openAssignmentReader({ settings: storeOf('TOKENSERVER', config), now, log });
-    const { count } = figures;
+    const { count } = processMetrics;
     const verifier = createAssertionVerifier({ waitingMax: config.TOKENSERVER_CRYPTO_WAITING_MAX });
     const canary = createCanary(verifier);
     const agents = openAgents();
     const usersHost = new URL(config.TOKENSERVER_ACCOUNTS_URL).host;
     const app = createTokenServer({
       log,
-      provers: await createProvers(config, { agents, verifier, count, log }),
+      provers: await createAuthenticators(config, { agents, verifier, count, log }),
       assign: createAssigner({ reader, writer, newUsers: config.TOKENSERVER_NEW_USERS, count }),
       minter,
       count,
@@ -94,17 +94,17 @@ await runService({
 /** Creates one HTTP agent for configured hosts, and an SSRF-guarded one for client-supplied hosts. */
 function openAgents() {
   return {
-    trusted: new Agent({ connections: ISSUER_CONNECTIONS_MAX, maxResponseSize: ISSUER_ANSWER_BYTES_MAX }),
+    trusted: new Agent({ connections: ISSUER_CONNECTIONS_MAX, maxResponseSize: MAX_ISSUER_RESPONSE_BYTES }),
     guarded: createGuardedAgent({
       connectionsMax: ISSUER_CONNECTIONS_MAX,
-      timeoutMs: ISSUER_MS_MAX,
-      answerBytesMax: ISSUER_ANSWER_BYTES_MAX,
+      timeoutMs: ISSUER_TIMEOUT_MS,
+      answerBytesMax: MAX_ISSUER_RESPONSE_BYTES,
       allowPrivate: false,
     }),
   };
 }
 
-async function createProvers(
+async function createAuthenticators(
   config: TokenserverConfig,
   {
     agents,
@@ -124,13 +124,13 @@ async function createProvers(
   });
   const audience = new URL(config.TOKENSERVER_PUBLIC_URL).origin;
   const { TOKENSERVER_OAUTH_URL: oauthUrl } = config;
-  const browserid = createBrowserIdProver({ audience, issuers, verifier, count, now: Date.now });
+  const browserid = createBrowserIdAuthenticator({ audience, issuers, verifier, count, now: Date.now });
   if (oauthUrl === undefined) return { browserid, oauth: undefined };
   // Loaded only if there is an OAuth server.
-  const { createOAuthProver } = await import('./proofs/oauth.ts');
+  const { createOAuthAuthenticator } = await import('./proofs/oauth.ts');
   const usersHost = new URL(accountsUrl).host;
   const issuer = oauthUrl === accountsUrl ? accountsUrl : undefined;
-  const oauth = createOAuthProver({ url: oauthUrl, issuer, usersHost, agent: agents.trusted, now: Date.now });
+  const oauth = createOAuthAuthenticator({ url: oauthUrl, issuer, usersHost, agent: agents.trusted, now: Date.now });
   return { browserid, oauth };
 }
 
@@ -142,25 +142,25 @@ async function loadtestKeys(config: TokenserverConfig, log: Log): Promise<Readon
   const key =
     reference === WELL_KNOWN_KEY
       ? wellKnownKey(LOADTEST_HOST).publicKey
-      : await readJsonSecret(reference, describedKey);
+      : await readJsonSecret(reference, serializedKeySchema);
   return new Map([[LOADTEST_HOST, [JSON.stringify(key)]]]);
 }
 
 async function addWebHook(
   app: FastifyInstance,
   config: TokenserverConfig,
-  parts: { writer: AssignmentWriter; usersHost: string },
+  deps: { writer: AssignmentWriter; usersHost: string },
 ): Promise<void> {
   const { TOKENSERVER_OAUTH_URL: oauthUrl, TOKENSERVER_WEBHOOK_AUDIENCE: audience } = config;
   if (oauthUrl === undefined || audience === undefined) return;
   const { registerWebHook } = await import('./web-hook.ts');
   const { TOKENSERVER_ACCOUNTS_URL: issuer, TOKENSERVER_PUBLIC_URL: publicUrl } = config;
-  registerWebHook(app, { ...parts, oauthUrl, publicUrl, audience, issuer });
+  registerWebHook(app, { ...deps, oauthUrl, publicUrl, audience, issuer });
 }
 
-async function readEvents(config: TokenserverConfig, parts: { writer: AssignmentWriter; usersHost: string; log: Log }) {
+async function readEvents(config: TokenserverConfig, deps: { writer: AssignmentWriter; usersHost: string; log: Log }) {
   const { TOKENSERVER_EVENTS_QUEUE_URL: queueUrl } = config;
   return queueUrl === undefined
     ? undefined
-    : readQueue({ queueUrl, log: parts.log, onMessage: createAccountEvents(parts) });
+    : readQueue({ queueUrl, log: deps.log, onMessage: createAccountEvents(deps) });
 }

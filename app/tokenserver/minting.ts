@@ -37,45 +37,45 @@ interface MinterOptions {
 }
 
 export function createMinter({ secret: first, readSecret, now, log }: MinterOptions): Minter {
-  let known = { secret: first, readAt: now(), signers: new Map<string, Signer>() };
-  let reading: Promise<void> | undefined;
+  let cached = { secret: first, readAt: now(), signers: new Map<string, Signer>() };
+  let reloading: Promise<void> | undefined;
 
-  const readAgain = async () => {
+  const reload = async () => {
     try {
-      known = { secret: await readSecret(), readAt: now(), signers: new Map() };
+      cached = { secret: await readSecret(), readAt: now(), signers: new Map() };
     } catch (error) {
-      known = { ...known, readAt: now() };
+      cached = { ...cached, readAt: now() };
       log.error({ err: error }, 'failed to reload the signing secret: signing with the cached one');
     } finally {
-      reading = undefined;
+      reloading = undefined;
     }
   };
   const signerOf = (node: string): Signer | undefined => {
-    const signer = known.signers.get(node);
+    const signer = cached.signers.get(node);
     if (signer !== undefined) return signer;
-    const secret = signingSecretOf(known.secret.nodeSecrets, node, now() / 1000);
+    const secret = signingSecretOf(cached.secret.nodeSecrets, node, now() / 1000);
     if (secret === undefined) return undefined;
-    const made = createTokenSigner(secret);
-    known.signers.set(node, made);
-    return made;
+    const created = createTokenSigner(secret);
+    cached.signers.set(node, created);
+    return created;
   };
 
   return {
     mint: async (user, seconds) => {
-      const ageMs = now() - known.readAt;
+      const ageMs = now() - cached.readAt;
       // A negative age means that the clock was set back, which must not extend the cache lifetime.
-      if (ageMs > FRESH_MS || ageMs < 0) reading ??= readAgain();
-      if (ageMs > STALE_MS || ageMs < 0) await reading;
-      if (signerOf(user.node) === undefined && now() - known.readAt > MISSING_FRESH_MS) {
-        reading ??= readAgain();
-        await reading;
+      if (ageMs > FRESH_MS || ageMs < 0) reloading ??= reload();
+      if (ageMs > STALE_MS || ageMs < 0) await reloading;
+      if (signerOf(user.node) === undefined && now() - cached.readAt > MISSING_FRESH_MS) {
+        reloading ??= reload();
+        await reloading;
       }
       const sign = signerOf(user.node);
       if (sign === undefined) {
         const cause = new Error(`${user.node} has no secret: run picl-idp secrets rotate to create one`);
         throw new TokenRefused('UNAVAILABLE', { cause });
       }
-      const { metricsKey } = known.secret;
+      const { metricsKey } = cached.secret;
       const expiresAt = Math.floor(now() / 1000) + seconds;
       const payload = tokenPayload(user, { metricsKey, expiresAt, salt: randomUUID().slice(0, SALT_CHARACTERS) });
       return { ...sign(payload), hashedUserId: payload.hashed_fxa_uid };

@@ -1,13 +1,13 @@
 /** Generates the token server's OpenAPI document from its response schema and error table. */
 
 import * as z from 'zod';
-import { tokenAnswer } from './token-answer.ts';
+import { tokenResponse } from './token-answer.ts';
 import { TOKEN_ERRORS } from './token-errors.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
 /** Errors that any path can return. */
-const OF_ANY_PATH = ['NOT_FOUND', 'MALFORMED_REQUEST'];
+const GENERIC_ERRORS = ['NOT_FOUND', 'MALFORMED_REQUEST'];
 
 /** @see OpenAPI 3.1 */
 export function tokenServerDocument(): Json {
@@ -58,7 +58,7 @@ function tokenOperation(): Json {
     example,
     schema: { type: 'string' },
   });
-  const { $schema: _dialect, ...answer } = z.toJSONSchema(tokenAnswer, { io: 'output' });
+  const { $schema: _dialect, ...responseSchema } = z.toJSONSchema(tokenResponse, { io: 'output' });
   return {
     summary: "Issues a token for the user's storage node.",
     security: [{ browserid: [] }, { bearer: [] }],
@@ -79,14 +79,14 @@ function tokenOperation(): Json {
       },
     ],
     responses: {
-      200: { description: 'Success.', content: { 'application/json': { schema: answer } } },
+      200: { description: 'Success.', content: { 'application/json': { schema: responseSchema } } },
       ...errorResponses(),
     },
   };
 }
 
 function errorResponses(): Json {
-  const rows = Object.entries(TOKEN_ERRORS).filter(([code]) => !OF_ANY_PATH.includes(code));
+  const rows = Object.entries(TOKEN_ERRORS).filter(([code]) => !GENERIC_ERRORS.includes(code));
   const byStatus = Map.groupBy(rows, ([, { statusCode }]) => statusCode);
   const content = { 'application/json': { schema: { $ref: '#/components/schemas/Error' } } };
   return Object.fromEntries(

@@ -10,11 +10,11 @@ import type { Log } from '../platform/log.ts';
 import { pathPrefixOf, rootAndPrefix } from '../platform/path-prefix.ts';
 import { readReleaseVersion } from '../platform/version.ts';
 import type { createAssigner } from './assigning.ts';
-import { authenticate, type Provers } from './authentication.ts';
-import { answerError, answerErrors } from './error-answers.ts';
+import { type Authenticators, authenticate } from './authentication.ts';
+import { registerErrorHandlers, sendError } from './error-answers.ts';
 import { commonHeaders, type HeaderOptions, registerHeaders } from './headers.ts';
 import type { Minter } from './minting.ts';
-import type { TokenAnswer } from './token-answer.ts';
+import type { TokenResponse } from './token-answer.ts';
 import { TokenRefused, tokenErrorBody } from './token-errors.ts';
 
 /** Only webhook requests have a body. */
@@ -22,7 +22,7 @@ const BODY_BYTES_MAX = 16_384;
 
 export interface TokenServerOptions extends HeaderOptions {
   readonly log: Log;
-  readonly provers: Provers;
+  readonly provers: Authenticators;
   readonly assign: ReturnType<typeof createAssigner>;
   readonly minter: Minter;
   readonly count: Count;
@@ -49,7 +49,7 @@ export function createTokenServer(options: TokenServerOptions): FastifyInstance 
     tls,
     answerUnroutable: (error, request, reply) => {
       reply.headers(commonHeaders(options));
-      answerError(error, { request, reply, log });
+      sendError(error, { request, reply, log });
     },
     malformedAnswer: {
       headers: () => commonHeaders(options),
@@ -57,7 +57,7 @@ export function createTokenServer(options: TokenServerOptions): FastifyInstance 
     },
   });
   registerHeaders(app, options);
-  answerErrors(app, log);
+  registerErrorHandlers(app, log);
   logConnectionFailures(app, log);
   const version = readReleaseVersion();
   const describe = (error?: unknown) => {
@@ -84,7 +84,7 @@ interface TokenRequest {
 /** Registers GET /1.0/{application}/{version}, which returns a token. Errors are listed in `token-errors.ts`. */
 function registerTokenRoute(app: FastifyInstance, options: TokenServerOptions & { readonly root: string }): void {
   const path = `${options.root}/1.0/:application/:version`;
-  app.get<TokenRequest>(path, (request) => giveToken(request, options));
+  app.get<TokenRequest>(path, (request) => issueToken(request, options));
   const refuse = async (_request: FastifyRequest, reply: FastifyReply) => {
     reply.header('allow', 'GET, HEAD');
     throw new TokenRefused('METHOD_NOT_ALLOWED');
@@ -93,7 +93,7 @@ function registerTokenRoute(app: FastifyInstance, options: TokenServerOptions & 
   app.route({ method: ['POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'], url: path, onRequest: refuse, handler: refuse });
 }
 
-async function giveToken(request: FastifyRequest<TokenRequest>, options: TokenServerOptions): Promise<TokenAnswer> {
+async function issueToken(request: FastifyRequest<TokenRequest>, options: TokenServerOptions): Promise<TokenResponse> {
   const { provers, assign, minter, count, conditionsUrl } = options;
   const service = serviceOf(request.params);
   if (conditionsUrl !== undefined && request.headers['x-conditions-accepted'] === undefined) {
@@ -103,7 +103,7 @@ async function giveToken(request: FastifyRequest<TokenRequest>, options: TokenSe
   }
   const proof = await authenticate(request.headers, provers);
   const assigned = await assign({ service, proof });
-  const seconds = secondsOf(request.query.duration, options.tokenSeconds);
+  const seconds = tokenLifetime(request.query.duration, options.tokenSeconds);
   const user = { ...assigned, email: proof.email, deviceId: proof.deviceId };
   const { id, key, hashedUserId } = await minter.mint(user, seconds);
   count('token.issued');
@@ -128,7 +128,7 @@ function serviceOf({ application, version }: TokenRequest['Params']): string {
 }
 
 /** Returns the token lifetime. A client may request less than the default, and other values are ignored. */
-function secondsOf(asked: unknown, tokenSeconds: number): number {
-  const seconds = typeof asked === 'string' && /^\d{1,9}$/.test(asked) ? Number(asked) : 0;
+function tokenLifetime(requested: unknown, tokenSeconds: number): number {
+  const seconds = typeof requested === 'string' && /^\d{1,9}$/.test(requested) ? Number(requested) : 0;
   return seconds > 0 && seconds < tokenSeconds ? seconds : tokenSeconds;
 }

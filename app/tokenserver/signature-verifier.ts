@@ -6,7 +6,7 @@ import { createAssertionKey, makeAssertion } from '../loadtest/assertion-maker.t
 import { withTimeout } from '../platform/bounded-calls.ts';
 
 /** Clients time out after this long. */
-const VERIFY_MS_MAX = 5000;
+const VERIFY_TIMEOUT_MS = 5000;
 
 /** The queue is full or the self-test failed. */
 export class VerifierUnavailable extends Error {
@@ -34,7 +34,7 @@ export function createAssertionVerifier({ waitingMax }: { waitingMax: number }):
       const checked = checkLater(check).finally(() => {
         waiting -= 1;
       });
-      return withTimeout(checked, VERIFY_MS_MAX);
+      return withTimeout(checked, VERIFY_TIMEOUT_MS);
     },
   };
 }

@@ -135,7 +135,7 @@ export class TokenRefused extends Error {
 type TokenRefusedOptions = ErrorOptions & Partial<Pick<TokenRefused, 'changes' | 'extras' | 'reason'>>;
 
 /** Maps each reason for rejecting an authenticated user to an error code. */
-const OF_REFUSALS: Readonly<Record<Refusal, TokenErrorCode>> = {
+const REFUSAL_ERRORS: Readonly<Record<Refusal, TokenErrorCode>> = {
   'new-users-disabled': 'NEW_USERS_DISABLED',
   'keys-newer-than-generation': 'INVALID_KEYS_CHANGED_AT',
   'empty-client-state': 'EMPTY_CLIENT_STATE',
@@ -148,7 +148,7 @@ const OF_REFUSALS: Readonly<Record<Refusal, TokenErrorCode>> = {
 };
 
 export function refusedUser(refusal: Refusal): TokenRefused {
-  return new TokenRefused(OF_REFUSALS[refusal], { reason: refusal });
+  return new TokenRefused(REFUSAL_ERRORS[refusal], { reason: refusal });
 }
 
 /** Builds the body of an error response. */

@@ -59,10 +59,10 @@ export function registerWebHook(app: FastifyInstance, options: WebHookOptions): 
     else if (generation !== undefined) await writer.applyAccountEvent({ kind: 'password-set', email, generation });
     return {};
   };
-  app.register(async (own) => {
+  app.register(async (scope) => {
     // The event is in the token. The body is read only to enforce the size limit.
-    own.removeAllContentTypeParsers();
-    own.addContentTypeParser('*', { parseAs: 'buffer' }, (_request, _body, done) => done(null, undefined));
-    for (const root of rootAndPrefix(publicUrl)) own.post(`${root}/1.0/webhooks/fxa/events`, apply);
+    scope.removeAllContentTypeParsers();
+    scope.addContentTypeParser('*', { parseAs: 'buffer' }, (_request, _body, done) => done(null, undefined));
+    for (const root of rootAndPrefix(publicUrl)) scope.post(`${root}/1.0/webhooks/fxa/events`, apply);
   });
 }

@@ -38,7 +38,7 @@ interface AccessTokensOptions {
 const TOKEN_CHARACTERS_MAX = 4096;
 const BEARER = /^Bearer +([\w.-]+)$/i;
 
-const ownPayload = z.object({ sub: z.string(), client_id: z.string(), scope: z.string(), sid: z.string() });
+const payloadSchema = z.object({ sub: z.string(), client_id: z.string(), scope: z.string(), sid: z.string() });
 
 /** Whether the header holds an OAuth access token. These are JWTs, the only bearer tokens that contain dots. */
 export function hasAccessToken(authorization: string | undefined): boolean {
@@ -47,21 +47,21 @@ export function hasAccessToken(authorization: string | undefined): boolean {
 
 export function createAccessTokens(options: AccessTokensOptions): AccessTokens {
   const { keysigner, reader, issuer, sessionIdleMs, now } = options;
-  let known: { published: PublishedKeys; keys: JWTVerifyGetKey } | undefined;
+  let cached: { published: PublishedKeys; keys: JWTVerifyGetKey } | undefined;
   const verify = async (token: string) => {
     const published = await keysigner.publishedKeys();
-    if (known?.published !== published) known = { published, keys: createLocalJWKSet(jsonWebKeySet(published)) };
-    const { payload } = await jwtVerify(token, known.keys, {
+    if (cached?.published !== published) cached = { published, keys: createLocalJWKSet(jsonWebKeySet(published)) };
+    const { payload } = await jwtVerify(token, cached.keys, {
       issuer,
       algorithms: ['RS256'],
       typ: 'at+jwt',
       currentDate: new Date(now()),
     });
-    return ownPayload.parse(payload);
+    return payloadSchema.parse(payload);
   };
   const granted: AccessTokens['granted'] = async (token, requester) => {
     if (token.length > TOKEN_CHARACTERS_MAX) return undefined;
-    const verified = await unlessJoseRefuses(verify(token));
+    const verified = await undefinedOnJoseError(verify(token));
     if (verified === undefined) return undefined;
     const session = liveCredential(await reader.sessionWithAccount(verified.sid, requester), {
       now: now(),
@@ -85,7 +85,7 @@ export function createAccessTokens(options: AccessTokensOptions): AccessTokens {
   };
 }
 
-async function unlessJoseRefuses<Value>(verifying: Promise<Value>): Promise<Value | undefined> {
+async function undefinedOnJoseError<Value>(verifying: Promise<Value>): Promise<Value | undefined> {
   try {
     return await verifying;
   } catch (error) {

@@ -3,7 +3,7 @@
 import { connect } from 'node:net';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { serviceError } from '../accounts/service-errors.ts';
-import { once } from '../platform/bounded-calls.ts';
+import { cachedCall } from '../platform/bounded-calls.ts';
 import type { Log } from '../platform/log.ts';
 import { errorBody } from './error-answers.ts';
 
@@ -26,7 +26,7 @@ interface BoxHealthOptions {
 export function createBoxHealth({ url, stretcherSocket, now }: BoxHealthOptions): BoxHealth {
   const askBox = async () =>
     (await fetch(url, { signal: AbortSignal.timeout(WAIT_MS_MAX) })).json() as Promise<string[]>;
-  const ask = once({ everyMs: CACHE_MS, timeoutMs: WAIT_MS_MAX, now }, async () => {
+  const ask = cachedCall({ everyMs: CACHE_MS, timeoutMs: WAIT_MS_MAX, now }, async () => {
     const [failing, hasStretcher] = await Promise.all([askBox(), accepts(stretcherSocket)]);
     return hasStretcher ? failing : [...failing, 'stretcher'];
   });

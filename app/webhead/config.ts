@@ -8,13 +8,13 @@ import {
   addressRanges,
   callSettings,
   checkTlsFiles,
+  createIssueReporter,
   developmentOrProduction,
   type Environment,
   flag,
   hostname,
   httpUrl,
   integerFrom,
-  needOf,
   oneOf,
   readConfig,
   secretReference,
@@ -82,7 +82,7 @@ export const WEBHEAD_SETTINGS = z
   })
   .check((payload) => {
     const { value } = payload;
-    const need = needOf(payload);
+    const need = createIssueReporter(payload);
     checkStore('WEBHEAD', value, need);
     checkTlsFiles('WEBHEAD', value, need);
     if (value.WEBHEAD_ENVIRONMENT === 'production') {

@@ -4,7 +4,7 @@ import { STATUS_CODES } from 'node:http';
 import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { isServiceError, type ServiceError, serviceError } from '../accounts/service-errors.ts';
 import { KeysignerUnavailable } from '../keysigner/client.ts';
-import { figures } from '../platform/figures.ts';
+import { processMetrics } from '../platform/figures.ts';
 import type { Log } from '../platform/log.ts';
 import { StoreUnavailable } from '../storage/errors.ts';
 import { StretcherBusy } from './stretcher/client.ts';
@@ -35,25 +35,25 @@ export function errorBody({
 }
 
 /** Registers the error and not-found handlers. */
-export function answerErrors(app: FastifyInstance, log: Log): void {
-  app.setErrorHandler((error, request, reply) => answerError(error, { request, reply, log }));
-  app.setNotFoundHandler((request, reply) => answerError(serviceError('NOT_FOUND'), { request, reply, log }));
+export function registerErrorHandlers(app: FastifyInstance, log: Log): void {
+  app.setErrorHandler((error, request, reply) => sendError(error, { request, reply, log }));
+  app.setNotFoundHandler((request, reply) => sendError(serviceError('NOT_FOUND'), { request, reply, log }));
 }
 
 /** Logs an error and sends its response. The details of an unexpected error are only logged. */
-export function answerError(
+export function sendError(
   thrown: unknown,
   { request, reply, log }: { request: FastifyRequest; reply: FastifyReply; log: Log },
 ): FastifyReply {
   const error = asServiceError(thrown);
   request.errno = error.errno;
-  figures.count(`errno.${error.errno}`);
+  processMetrics.count(`errno.${error.errno}`);
   if (error.statusCode >= 500) {
     // These errors are frequent during a login flood or store outage, and a stack trace would cost more than the
     // response.
-    const isPlain =
+    const omitsStack =
       thrown instanceof StretcherBusy || (thrown instanceof StoreUnavailable && thrown.cause === undefined);
-    const cause = isPlain ? { reason: thrown.message } : { err: thrown };
+    const cause = omitsStack ? { reason: thrown.message } : { err: thrown };
     const line = { ...cause, errno: error.errno, method: request.method, route: request.routeOptions.url };
     if (error.statusCode === 503) log.warn(line, 'returned 503: a dependency is unavailable');
     else log.error(line, 'a request failed with an unexpected error');

@@ -7,7 +7,7 @@ import { LRUCache } from 'lru-cache';
 import { normalizeEmail } from '../accounts/email-address.ts';
 import { serviceError } from '../accounts/service-errors.ts';
 import { createSiteOf, type SiteOf } from '../platform/client-sites.ts';
-import { createLogPace, type Log } from '../platform/log.ts';
+import { createLogThrottle, type Log } from '../platform/log.ts';
 import type { LimitedAction } from '../storage/commands/limit-commands.ts';
 import type { AccountWriter } from '../storage/commands/table.ts';
 import { StoreUnavailable } from '../storage/errors.ts';
@@ -44,9 +44,9 @@ export function createLimiter({
   log: Log;
 }): Limiter {
   const blockedUntil = new LRUCache<string, number>({ max: BLOCKS_MAX });
-  const mayLog = createLogPace({ everyMs: LOG_EVERY_MS, now });
+  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now });
 
-  const ask = async (request: LimitedRequest) => {
+  const checkRemote = async (request: LimitedRequest) => {
     try {
       return await writer.checkLimit({ ...request });
     } catch (error) {
@@ -64,12 +64,12 @@ export function createLimiter({
       const keys = keysOf(request);
       const until = Math.max(...Object.values(keys).map((key) => blockedUntil.get(key) ?? 0));
       if (until > now()) throw tooMany(Math.ceil((until - now()) / 1000));
-      const asked = await ask(request);
-      if (asked.outcome === 'allowed') return;
+      const result = await checkRemote(request);
+      if (result.outcome === 'allowed') return;
       // Do not cache `address-and-email` blocks. A password reset lifts them early, possibly through another process.
-      if (asked.scope !== 'address-and-email')
-        blockedUntil.set(keys[asked.scope], now() + 1000 * asked.retryAfterSeconds);
-      throw tooMany(asked.retryAfterSeconds);
+      if (result.scope !== 'address-and-email')
+        blockedUntil.set(keys[result.scope], now() + 1000 * result.retryAfterSeconds);
+      throw tooMany(result.retryAfterSeconds);
     },
   };
 }

@@ -2,7 +2,7 @@
 
 import { normalizeEmail } from '../accounts/email-address.ts';
 import { serviceError } from '../accounts/service-errors.ts';
-import { accountOfAddress } from '../storage/account-of-address.ts';
+import { findAccountByAddress } from '../storage/account-of-address.ts';
 import type { StretchedPassword } from '../storage/commands/values.ts';
 import type { Requester } from '../storage/ports.ts';
 import { type AccountRecord, FORCED_RESET_SALT } from '../storage/records.ts';
@@ -13,7 +13,7 @@ const SALT_BYTES = 32;
 /** About as long as a site's share of the queue takes to drain. */
 const TOO_MANY_HASHES_SECONDS = 10;
 
-interface PasswordClaim {
+interface PasswordCredentials {
   readonly email: string;
   readonly authPW: string;
   /** The address as the user typed it, if the client sends it. Must belong to the same account. */
@@ -23,15 +23,15 @@ interface PasswordClaim {
 }
 
 /** The salt and hashing scheme of a password. */
-type Stretching = Pick<StretchedPassword, 'authSalt' | 'verifierVersion'>;
+type HashParameters = Pick<StretchedPassword, 'authSalt' | 'verifierVersion'>;
 
 type PasswordRefusal =
   | { readonly outcome: 'wrong-password'; readonly spelling?: string | null | undefined }
   | { readonly outcome: 'locked' | 'unknown-account' }
   | { readonly outcome: 'too-many-guesses'; readonly retryAfterSeconds: number }
-  | ({ readonly outcome: 'password-moved' } & Stretching);
+  | ({ readonly outcome: 'password-moved' } & HashParameters);
 
-type Attempt<Ended extends { outcome: string }> = (
+type Attempt<Result extends { outcome: string }> = (
   evidence: {
     uid: string;
     /** The normalized address, which is the account's primary key. */
@@ -40,7 +40,7 @@ type Attempt<Ended extends { outcome: string }> = (
     password: StretchedPassword;
   },
   account: AccountRecord,
-) => Promise<Ended | PasswordRefusal>;
+) => Promise<Result | PasswordRefusal>;
 
 /**
  * Errors that `withPassword` can throw on any route. Routes that limit guesses or accept a second address declare those
@@ -59,22 +59,22 @@ export const PASSWORD_ERRORS = [
  * @throws ServiceError with errno 102, 142, 121, 126, 120 or 103, in the order that clients expect, or 114 after too
  * many guesses
  */
-export async function withPassword<Ended extends { outcome: string }>(
+export async function withPassword<Result extends { outcome: string }>(
   service: WebheadService,
-  claim: PasswordClaim,
-  attempt: Attempt<Ended>,
-): Promise<{ ended: Exclude<Ended, PasswordRefusal>; account: AccountRecord }> {
+  claim: PasswordCredentials,
+  attempt: Attempt<Result>,
+): Promise<{ ended: Exclude<Result, PasswordRefusal>; account: AccountRecord }> {
   const { authPW, signal, requester } = claim;
   const account = await findAccount(service, claim);
   const { uid, normalizedEmail: email } = account;
-  let { authSalt, verifierVersion }: Stretching = account;
+  let { authSalt, verifierVersion }: HashParameters = account;
   // The salt can change during hashing, so retry once. Take the new salt from the rejection, because a stale replica
   // would return the old one.
   for (const last of [false, true]) {
     refuseForcedReset(authSalt, account);
     const password = await stretch(service, { authPW, authSalt, verifierVersion, signal, requester });
     const ended = await attempt({ uid, email, typedEmail: claim.email, password }, account);
-    if (!isRefusal(ended)) return { ended: ended as Exclude<Ended, PasswordRefusal>, account };
+    if (!isRefusal(ended)) return { ended: ended as Exclude<Result, PasswordRefusal>, account };
     if (ended.outcome !== 'password-moved' || last) throw refusalError(ended, { claim, account });
     ({ authSalt, verifierVersion } = ended);
   }
@@ -83,11 +83,11 @@ export async function withPassword<Ended extends { outcome: string }>(
 
 async function findAccount(
   { reader }: WebheadService,
-  { email, typedEmail = email, requester }: PasswordClaim,
+  { email, typedEmail = email, requester }: PasswordCredentials,
 ): Promise<AccountRecord> {
   const isSame = normalizeEmail(typedEmail) === normalizeEmail(email);
   // A client that follows a spelling hint still means the account of the address that the user typed.
-  const account = await accountOfAddress(reader, isSame ? typedEmail : email, requester);
+  const account = await findAccountByAddress(reader, isSame ? typedEmail : email, requester);
   if (account === undefined) throw serviceError('UNKNOWN_ACCOUNT', { extras: { email } });
   if (!isSame) throw serviceError('LOGIN_WITH_OTHER_EMAIL');
   if (account.lockedAt !== null) throw serviceError('ACCOUNT_LOCKED');
@@ -110,7 +110,10 @@ function isRefusal(ended: { outcome: string }): ended is PasswordRefusal {
   return REFUSALS.has(ended.outcome);
 }
 
-function refusalError(refusal: PasswordRefusal, { claim, account }: { claim: PasswordClaim; account: AccountRecord }) {
+function refusalError(
+  refusal: PasswordRefusal,
+  { claim, account }: { claim: PasswordCredentials; account: AccountRecord },
+) {
   switch (refusal.outcome) {
     case 'unknown-account':
       return serviceError('UNKNOWN_ACCOUNT', { extras: { email: claim.email } });
@@ -122,8 +125,8 @@ function refusalError(refusal: PasswordRefusal, { claim, account }: { claim: Pas
     case 'password-moved': {
       // The client salts with the email address, so a different spelling gives a different authPW. An older dbwriter
       // sends no hint, so fall back to the stored spelling.
-      const own = account.email === claim.email ? null : account.email;
-      const { spelling = own } = refusal.outcome === 'wrong-password' ? refusal : {};
+      const storedSpelling = account.email === claim.email ? null : account.email;
+      const { spelling = storedSpelling } = refusal.outcome === 'wrong-password' ? refusal : {};
       return spelling === null
         ? serviceError('INCORRECT_PASSWORD', { extras: { email: account.email } })
         : serviceError('INCORRECT_EMAIL_CASE', { extras: { email: spelling } });
@@ -131,7 +134,7 @@ function refusalError(refusal: PasswordRefusal, { claim, account }: { claim: Pas
   }
 }
 
-interface NewPassword extends Pick<PasswordClaim, 'authPW' | 'signal' | 'requester'> {
+interface NewPassword extends Pick<PasswordCredentials, 'authPW' | 'signal' | 'requester'> {
   /**
    * The unverified account that a sign-up replaces. Its salt is reused, so that the dbwriter can tell whether the password is the same. That is
    * safe because the keys of an unverified account are never released.

@@ -3,7 +3,7 @@
 import { isIP } from 'node:net';
 import type { FastifyInstance } from 'fastify';
 import { isPrivateAddress } from '../platform/addresses.ts';
-import { createLogPace, type Log } from '../platform/log.ts';
+import { createLogThrottle, type Log } from '../platform/log.ts';
 import { forwardedAddresses } from './request-context.ts';
 
 /** A client can forge the header, so warn only after this many consecutive mismatches. */
@@ -20,9 +20,9 @@ interface ProxyWatchOptions {
 
 /** Checks every request except health checks, which bypass the proxies. */
 export function watchProxies(app: FastifyInstance, options: ProxyWatchOptions): void {
-  const look = createProxyWatch(options);
+  const check = createProxyWatch(options);
   app.addHook('onRequest', (request, _reply, done) => {
-    if (!request.url.includes('/__')) look(request.headers['x-forwarded-for']);
+    if (!request.url.includes('/__')) check(request.headers['x-forwarded-for']);
     done();
   });
 }
@@ -31,7 +31,7 @@ export function watchProxies(app: FastifyInstance, options: ProxyWatchOptions): 
 export function createProxyWatch({ proxies, log, now }: ProxyWatchOptions): (forwardedFor: unknown) => void {
   let inARow = 0;
   let before = proxies;
-  const mayLog = createLogPace({ everyMs: LOG_EVERY_MS, now });
+  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now });
   return (forwardedFor) => {
     const seen = proxiesSeen(forwardedAddresses(forwardedFor), proxies);
     inARow = seen === before ? inARow + 1 : 1;

@@ -1,7 +1,7 @@
 /** Sends Web Push messages to devices in the background, with concurrency limits and through the SSRF-guarded agent. */
 
 import { type Dispatcher, request } from 'undici';
-import { figures } from '../platform/figures.ts';
+import { processMetrics } from '../platform/figures.ts';
 import type { Log } from '../platform/log.ts';
 import { createRateLimit } from '../platform/rate-limit.ts';
 import { createWorkQueue, QueueFull, type WorkQueue } from '../platform/work-queue.ts';
@@ -15,7 +15,7 @@ const ACCOUNT_IN_FLIGHT_MAX = 64;
 const ACCOUNT_IN_FLIGHT_WHEN_BUSY_MAX = 4;
 /** Concurrent requests per account, because all accounts share a small connection pool. Further messages are queued. */
 const ACCOUNT_SENDING_MAX = 2;
-const WAIT_MS_MAX = 30_000;
+const QUEUE_TIMEOUT_MS = 30_000;
 /**
  * The overall log limit. Each account also logs at most once a minute per kind of failure. Metrics count every failure.
  */
@@ -24,9 +24,13 @@ const LOG_LINES_PER_MINUTE_MAX = 60;
  * A deadline for the whole request. The agent has only idle timeouts, which a push service could evade by trickling
  * bytes.
  */
-const DELIVERY_MS_MAX = 10_000;
+const DELIVERY_TIMEOUT_MS = 10_000;
 const TTL_SECONDS_DEFAULT = 0;
-const ACCOUNT_QUEUE = { runningMax: ACCOUNT_SENDING_MAX, waitingMax: ACCOUNT_IN_FLIGHT_MAX, waitMsMax: WAIT_MS_MAX };
+const ACCOUNT_QUEUE = {
+  runningMax: ACCOUNT_SENDING_MAX,
+  waitingMax: ACCOUNT_IN_FLIGHT_MAX,
+  waitMsMax: QUEUE_TIMEOUT_MS,
+};
 
 interface PushOptions {
   readonly agent: Dispatcher;
@@ -46,21 +50,21 @@ export interface Push {
 export function createPush({ agent, log, now = Date.now }: PushOptions): Push {
   /** Accounts without messages in flight are removed. */
   const accounts = new Map<string, { readonly queue: WorkQueue; inFlight: number }>();
-  let inFlightInAll = 0;
-  figures.gauge('pushes.inFlight', () => inFlightInAll);
+  let totalInFlight = 0;
+  processMetrics.gauge('pushes.inFlight', () => totalInFlight);
   const countAndMayLog = createFailureCounter(now);
 
   const drop = ({ uid, id }: DeviceRecord, pushesOfAccount: number) => {
     if (countAndMayLog('dropped', uid))
-      log.warn({ uid, deviceId: id, pushes: inFlightInAll, pushesOfAccount }, 'a push was dropped');
+      log.warn({ uid, deviceId: id, pushes: totalInFlight, pushesOfAccount }, 'a push was dropped');
   };
 
   const deliver = (device: DeviceRecord, attempt: () => Promise<{ statusCode: number }>) => {
     const { uid, id } = device;
     const account = accounts.get(uid) ?? { queue: createWorkQueue(ACCOUNT_QUEUE), inFlight: 0 };
-    const accountMax = inFlightInAll < IN_FLIGHT_MAX / 2 ? ACCOUNT_IN_FLIGHT_MAX : ACCOUNT_IN_FLIGHT_WHEN_BUSY_MAX;
-    if (inFlightInAll >= IN_FLIGHT_MAX || account.inFlight >= accountMax) return drop(device, account.inFlight);
-    inFlightInAll += 1;
+    const accountMax = totalInFlight < IN_FLIGHT_MAX / 2 ? ACCOUNT_IN_FLIGHT_MAX : ACCOUNT_IN_FLIGHT_WHEN_BUSY_MAX;
+    if (totalInFlight >= IN_FLIGHT_MAX || account.inFlight >= accountMax) return drop(device, account.inFlight);
+    totalInFlight += 1;
     account.inFlight += 1;
     accounts.set(uid, account);
     account.queue
@@ -75,17 +79,17 @@ export function createPush({ agent, log, now = Date.now }: PushOptions): Push {
           log.info({ uid, deviceId: id, reason: reasonOf(error) }, 'a push was not delivered');
       })
       .finally(() => {
-        inFlightInAll -= 1;
+        totalInFlight -= 1;
         account.inFlight -= 1;
         if (account.inFlight === 0) accounts.delete(uid);
       });
   };
 
   const post = async (url: string, headers: Record<string, string>, body: Buffer | null) => {
-    const signal = AbortSignal.timeout(DELIVERY_MS_MAX);
-    const answer = await request(url, { method: 'POST', headers, body, dispatcher: agent, signal });
-    await answer.body.dump();
-    return answer;
+    const signal = AbortSignal.timeout(DELIVERY_TIMEOUT_MS);
+    const response = await request(url, { method: 'POST', headers, body, dispatcher: agent, signal });
+    await response.body.dump();
+    return response;
   };
 
   return {
@@ -118,16 +122,16 @@ export function createPush({ agent, log, now = Date.now }: PushOptions): Push {
 
 /** @returns a function that counts a failure in the metrics and returns whether it may also be logged */
 function createFailureCounter(now: () => number): (kind: 'dropped' | 'refused' | 'failed', uid: string) => boolean {
-  const ofAccount = createRateLimit({ burst: 1, perMinute: 1, keysMax: 1000, now });
-  const ofAll = createRateLimit({
+  const perAccount = createRateLimit({ burst: 1, perMinute: 1, keysMax: 1000, now });
+  const overall = createRateLimit({
     burst: LOG_LINES_PER_MINUTE_MAX,
     perMinute: LOG_LINES_PER_MINUTE_MAX,
     keysMax: 1,
     now,
   });
   return (kind, uid) => {
-    figures.count(`pushes.${kind}`);
-    return ofAccount.take(`${kind} ${uid}`) === 0 && ofAll.take('all') === 0;
+    processMetrics.count(`pushes.${kind}`);
+    return perAccount.take(`${kind} ${uid}`) === 0 && overall.take('all') === 0;
   };
 }
 

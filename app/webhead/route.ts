@@ -62,7 +62,7 @@ interface RouteDefinition<
   Body extends z.ZodType,
   Query extends z.ZodType,
   Authentication extends RouteAuthentication,
-  Answer extends z.ZodType,
+  ResponseSchema extends z.ZodType,
 > {
   readonly method: 'GET' | 'POST';
   /** Relative to the public URL. */
@@ -81,10 +81,10 @@ interface RouteDefinition<
   readonly hasEntityTag?: boolean;
   readonly body?: Body;
   readonly query?: Query;
-  readonly answer: Answer;
+  readonly answer: ResponseSchema;
   /** Route-specific errors, in addition to the generic ones. */
   readonly errors: readonly ServiceErrorCode[];
-  handle(request: RouteRequest<z.infer<Body>, z.infer<Query>, Authentication>): Promise<z.input<Answer>>;
+  handle(request: RouteRequest<z.infer<Body>, z.infer<Query>, Authentication>): Promise<z.input<ResponseSchema>>;
 }
 
 /** A route with its type parameters erased. */
@@ -99,10 +99,10 @@ export interface Route {
   readonly query: z.ZodType | undefined;
   readonly answer: z.ZodType;
   readonly errors: readonly ServiceErrorCode[];
-  register(app: FastifyInstance, parts: RouteParts): void;
+  register(app: FastifyInstance, deps: RouteDeps): void;
 }
 
-interface RouteParts {
+interface RouteDeps {
   readonly tokens: TokenAuthentication;
   readonly accessTokens: AccessTokens;
   /** The path of the public URL, without a trailing slash. */
@@ -127,11 +127,11 @@ declare module 'fastify' {
 
 /** Defines a route whose handler receives validated input. */
 export function defineRoute<
-  Answer extends z.ZodType,
+  ResponseSchema extends z.ZodType,
   Authentication extends RouteAuthentication,
   Body extends z.ZodType = z.ZodUndefined,
   Query extends z.ZodType = z.ZodUndefined,
->(definition: RouteDefinition<Body, Query, Authentication, Answer>): Route {
+>(definition: RouteDefinition<Body, Query, Authentication, ResponseSchema>): Route {
   const { method, path, signedPayload = false, takesForms = false, body, query } = definition;
   return {
     ...definition,
@@ -139,29 +139,29 @@ export function defineRoute<
     takesForms,
     body,
     query,
-    register: (app, parts) => {
-      const authenticate = authenticator(definition, parts);
+    register: (app, deps) => {
+      const authenticate = authenticator(definition, deps);
       app.route({
         method,
-        url: parts.pathPrefix + path,
+        url: deps.pathPrefix + path,
         config: { ignoresBody: body === undefined, takesForms },
         ...(definition.bodyBytesMax === undefined ? {} : { bodyLimit: definition.bodyBytesMax }),
         ...(authenticate === undefined ? {} : { onRequest: authenticate }),
-        ...(method === 'POST' ? { onResponse: writeLogger(parts.log) } : {}),
+        ...(method === 'POST' ? { onResponse: writeLogger(deps.log) } : {}),
         handler: async (request, reply) => {
-          if (signedPayload) checkPayload(request, parts.tokens);
+          if (signedPayload) checkPayload(request, deps.tokens);
           const answer = await definition.handle({
             body: parseInput(body, request.body ?? {}, 'payload'),
             query: parseInput(query, request.query, 'query'),
             live: request.live as ByAuthentication[Authentication],
             proof: request.proof ?? NO_PROOF,
-            context: request.client ?? requestContext(request, parts.clientAddressDepth),
+            context: request.client ?? requestContext(request, deps.clientAddressDepth),
             headers: request.headers,
             setHeader: (name, value) => void reply.header(name, value),
-            checkPayload: () => checkPayload(request, parts.tokens),
+            checkPayload: () => checkPayload(request, deps.tokens),
             disconnectSignal: () => disconnectSignal(reply),
           });
-          return definition.hasEntityTag === true ? unlessKnown(answer, { request, reply }) : answer;
+          return definition.hasEntityTag === true ? withEtag(answer, { request, reply }) : answer;
         },
       });
     },
@@ -169,7 +169,7 @@ export function defineRoute<
 }
 
 /** @see RFC 9110, 13.1.2 */
-function unlessKnown(answer: unknown, { request, reply }: { request: FastifyRequest; reply: FastifyReply }) {
+function withEtag(answer: unknown, { request, reply }: { request: FastifyRequest; reply: FastifyReply }) {
   const tag = `"${createHash('sha256').update(JSON.stringify(answer)).digest('base64url')}"`;
   reply.header('etag', tag);
   const known = request.headers['if-none-match']?.split(',').map((one) => one.trim().replace(/^W\//, ''));
@@ -194,50 +194,50 @@ function authenticator(
     authentication,
     ignoresInvalidToken = false,
   }: { authentication: RouteAuthentication; ignoresInvalidToken?: boolean },
-  { tokens, accessTokens, clientAddressDepth }: RouteParts,
+  { tokens, accessTokens, clientAddressDepth }: RouteDeps,
 ) {
   if (authentication === 'none') return undefined;
   return async (request: FastifyRequest) => {
     const { headers, method, url } = request;
     const { authorization } = headers;
     request.client = requestContext(request, clientAddressDepth);
-    const asked = { authorization, method, url, clientAddress: request.client.clientAddress };
-    const take = ({ live, proof }: Authenticated<unknown>) => {
+    const authRequest = { authorization, method, url, clientAddress: request.client.clientAddress };
+    const attach = ({ live, proof }: Authenticated<unknown>) => {
       request.live = live;
       request.proof = proof;
     };
     switch (authentication) {
       case 'optionalSessionToken':
         if (authorization !== undefined)
-          await tokens.session(asked).then(take, (error: unknown) => {
+          await tokens.session(authRequest).then(attach, (error: unknown) => {
             if (!(ignoresInvalidToken && isServiceError(error))) throw error;
           });
         return;
       case 'sessionToken':
-        take(await tokens.session(asked));
+        attach(await tokens.session(authRequest));
         return;
       case 'sessionOrRefreshToken':
-        take(await tokens.sessionOrRefreshToken(asked));
+        attach(await tokens.sessionOrRefreshToken(authRequest));
         return;
       case 'sessionOrAccessToken':
-        if (hasAccessToken(authorization)) request.live = await accessTokens.ofRequest(asked);
-        else take(await tokens.session(asked));
+        if (hasAccessToken(authorization)) request.live = await accessTokens.ofRequest(authRequest);
+        else attach(await tokens.session(authRequest));
         return;
       case 'accessToken':
-        request.live = await accessTokens.ofRequest(asked);
+        request.live = await accessTokens.ofRequest(authRequest);
         return;
       default:
-        take(await tokens.oneTimeToken(authentication, asked));
+        attach(await tokens.oneTimeToken(authentication, authRequest));
     }
   };
 }
 
 function disconnectSignal({ raw }: FastifyReply): AbortSignal {
-  const gone = new AbortController();
+  const controller = new AbortController();
   raw.once('close', () => {
-    if (!raw.writableFinished) gone.abort();
+    if (!raw.writableFinished) controller.abort();
   });
-  return gone.signal;
+  return controller.signal;
 }
 
 const EMPTY = Buffer.alloc(0);
@@ -294,4 +294,4 @@ export function invalidParameter(key: string) {
 }
 
 /** The schema of an empty response. */
-export const nothing = z.object({});
+export const emptyResponse = z.object({});

@@ -9,7 +9,7 @@ import { keepRawBody } from '../platform/service-call/verifier.ts';
 import { readReleaseVersion } from '../platform/version.ts';
 import { addBoxHealth, type BoxHealth } from './box-health.ts';
 import { registerDiscovery } from './discovery.ts';
-import { answerError, answerErrors, errorBody } from './error-answers.ts';
+import { errorBody, registerErrorHandlers, sendError } from './error-answers.ts';
 import { commonHeaders, registerHeaders } from './headers.ts';
 import { registerLegacyRoutes } from './legacy-routes.ts';
 import { verifyPayloadHashes } from './payload-hashes.ts';
@@ -42,7 +42,7 @@ export function createWebheadServer(options: WebheadServerOptions): FastifyInsta
     tls,
     answerUnroutable: (error, request, reply) => {
       reply.headers(commonHeaders(corsOrigin, now()));
-      answerError(error, { request, reply, log });
+      sendError(error, { request, reply, log });
     },
     malformedAnswer: {
       headers: () => commonHeaders(corsOrigin, now()),
@@ -57,7 +57,7 @@ export function createWebheadServer(options: WebheadServerOptions): FastifyInsta
   app.decorateRequest('client', undefined);
   app.decorateRequest('errno', undefined);
   registerHeaders(app, { corsOrigin, now });
-  answerErrors(app, log);
+  registerErrorHandlers(app, log);
   logConnectionFailures(app, log);
   watchProxies(app, { proxies: clientAddressDepth, log, now });
 

@@ -6,8 +6,8 @@ import type { AccountWriter } from '../storage/commands/table.ts';
 import type { HawkProof, RequestContext } from '../storage/commands/values.ts';
 import type { AccountRecord, SessionRecord } from '../storage/records.ts';
 
-const TOUCHES_MAX = 32;
-const REMEMBERED_MAX = 10_000;
+const MAX_CONCURRENT_WRITES = 32;
+const CACHE_SIZE = 10_000;
 /** The last Sync time is normally saved with the access time. It triggers a separate write only at this interval. */
 const SYNC_AFTER_MS = 86_400_000;
 
@@ -38,8 +38,8 @@ export function createSessionToucher({
   now: () => number;
   log: Log;
 }): SessionToucher {
-  const touchedAt = new LRUCache<string, number>({ max: REMEMBERED_MAX });
-  const syncedAt = new LRUCache<string, number>({ max: REMEMBERED_MAX });
+  const touchedAt = new LRUCache<string, number>({ max: CACHE_SIZE });
+  const syncedAt = new LRUCache<string, number>({ max: CACHE_SIZE });
   let touches = 0;
   return {
     touch: ({ token, account, proof, context, isForSync = false }) => {
@@ -47,7 +47,7 @@ export function createSessionToucher({
       const lacksLocale = account.locale === null && context.acceptLanguage !== null && !touchedAt.has(token.storedId);
       const lastSyncAt = Math.max(token.syncedAt ?? 0, syncedAt.get(token.storedId) ?? 0);
       const isDue = now() - writtenAt >= afterMs || lacksLocale || (isForSync && now() - lastSyncAt >= SYNC_AFTER_MS);
-      if (!isDue || touches >= TOUCHES_MAX) return;
+      if (!isDue || touches >= MAX_CONCURRENT_WRITES) return;
       touches += 1;
       touchedAt.set(token.storedId, now());
       if (isForSync) syncedAt.set(token.storedId, now());

@@ -72,12 +72,12 @@ interface TokenAuthenticationOptions {
 
 export function createTokenAuthentication(options: TokenAuthenticationOptions): TokenAuthentication {
   const { reader, clients, publicUrl, sessionIdleMs, skewSeconds, now } = options;
-  const own = new URL(publicUrl);
-  const { hostname: host } = own;
-  const port = portOf(own);
-  const isReplay = skewSeconds === undefined ? undefined : createNonceMemory();
+  const parsedUrl = new URL(publicUrl);
+  const { hostname: host } = parsedUrl;
+  const port = portOf(parsedUrl);
+  const isReplay = skewSeconds === undefined ? undefined : createNonceCache();
 
-  const checkSignature = (header: HawkHeader, { key, tokenId, method, url }: OpenedToken) => {
+  const checkSignature = (header: HawkHeader, { key, tokenId, method, url }: DecryptedToken) => {
     if (!verifyHawkMac(key, header, { method, resource: url, host, port })) throw serviceError('INVALID_SIGNATURE');
     const skew = Math.abs(now() / 1000 - Number(header.ts));
     if (skew > (skewSeconds ?? SKEW_SECONDS_LENIENT)) {
@@ -90,7 +90,7 @@ export function createTokenAuthentication(options: TokenAuthenticationOptions): 
    * Creates a Hawk signature on behalf of a Bearer client, because dbwriters of every release accept Hawk. The token id
    * decrypts the signing key.
    */
-  const signFor = ({ key, tokenId, method, url }: OpenedToken): HawkProof => {
+  const signFor = ({ key, tokenId, method, url }: DecryptedToken): HawkProof => {
     const proof = proofOf({ authorization: '', method, url });
     const signed = { ts: Math.floor(now() / 1000), nonce: 'borne' };
     const mac = hawkMac(key, { ...signed, method: proof.method, resource: url, host, port });
@@ -144,7 +144,7 @@ export function createTokenAuthentication(options: TokenAuthenticationOptions): 
 }
 
 /** A token whose Hawk key has been decrypted with the id from the request. */
-interface OpenedToken extends Pick<ClientRequest, 'method' | 'url'> {
+interface DecryptedToken extends Pick<ClientRequest, 'method' | 'url'> {
   readonly key: Uint8Array;
   readonly tokenId: Hex;
 }
@@ -181,7 +181,7 @@ function hawkKeyOf({ sealedHawkKey }: { sealedHawkKey: string }, tokenId: Hex): 
 }
 
 /** Creates a per-process cache of recent nonces. @returns a function that reports whether a header is a replay */
-function createNonceMemory(): (tokenId: string, header: HawkHeader) => boolean {
+function createNonceCache(): (tokenId: string, header: HawkHeader) => boolean {
   const seen = new LRUCache<string, true>({ max: NONCES_MAX });
   return (tokenId, { nonce, ts }) => {
     const key = `${tokenId}:${ts}:${nonce}`;

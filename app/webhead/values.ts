@@ -38,7 +38,7 @@ const redirectTo = (redirectDomain: string) =>
     .refine((value) => isRedirectUrl(value, redirectDomain), { error: `an http or https URL of ${redirectDomain}` });
 
 /** Parameters that are passed through an emailed link to its page. */
-export const mailMembers = (redirectDomain: string) => ({
+export const mailFields = (redirectDomain: string) => ({
   service: service.optional(),
   redirectTo: redirectTo(redirectDomain).optional(),
   resume: resume.optional(),
@@ -61,7 +61,7 @@ export const unsupported = <const Name extends string>(...names: readonly Name[]
   Object.fromEntries(names.map((name) => [name, z.never().optional()])) as Record<Name, z.ZodOptional<z.ZodNever>>;
 
 /** The fields of key stretching v2, which uses a separate salt and wraps kB twice. */
-export const STRETCHING_2 = ['authPWVersion2', 'wrapKbVersion2', 'clientSalt'] as const;
+export const KEY_STRETCHING_V2_FIELDS = ['authPWVersion2', 'wrapKbVersion2', 'clientSalt'] as const;
 
 /** Milliseconds; old clients send them as text. */
 export const duration = (max: number) =>
@@ -103,7 +103,7 @@ const pushAuthKey = z
 const OLD_PUSH_KEY = /^[a-fA-F0-9]{64}$/;
 
 /** The device fields that a client may set. */
-export const deviceMembers = (allowHttpPush: boolean) => ({
+export const deviceFields = (allowHttpPush: boolean) => ({
   name: z.string().min(1).max(255),
   type: z.string().min(1).max(16),
   pushCallback: pushCallback(allowHttpPush),

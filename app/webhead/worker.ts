@@ -31,8 +31,8 @@ const CONNECTIONS_MAX = 32;
  */
 const KEYSIGNER_CONNECTIONS_MAX = 8;
 const PUSH_CONNECTIONS_MAX = 4;
-const PUSH_MS_MAX = 5000;
-const PUSH_ANSWER_BYTES_MAX = 16_384;
+const PUSH_TIMEOUT_MS = 5000;
+const MAX_PUSH_RESPONSE_BYTES = 16_384;
 
 export async function startWorker({ log, environment }: ServiceContext): Promise<RunningService> {
   const config = readWebheadConfig(environment);
@@ -43,8 +43,8 @@ export async function startWorker({ log, environment }: ServiceContext): Promise
   const reader = openReader({ settings: storeOf('WEBHEAD', config), now, log });
   const agent = createGuardedAgent({
     connectionsMax: PUSH_CONNECTIONS_MAX,
-    timeoutMs: PUSH_MS_MAX,
-    answerBytesMax: PUSH_ANSWER_BYTES_MAX,
+    timeoutMs: PUSH_TIMEOUT_MS,
+    answerBytesMax: MAX_PUSH_RESPONSE_BYTES,
     allowPrivate: development,
   });
   // These variables are set by the parent processes and are not user settings.

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { median } from '../bench-row.ts';
 import type { Load } from '../generator.ts';
-import { cpuTimeOf, meterProcessors } from '../processor-time.ts';
+import { cpuTimeOf, createCpuMeter } from '../processor-time.ts';
 import { SIGN_BODY } from '../service-rows.ts';
 import { type Services, startServices } from '../services.ts';
 import { makeSigners } from '../signers.ts';
@@ -46,18 +46,18 @@ export async function measureLayers(bench: Workbench, route: LayeredRoute): Prom
   const { services, role, load, ...settings } = await targetOf(bench, route);
   const generator = startGenerator(bench);
   const ask = async (url: string, ms: number) => {
-    const report = await generator.ask({ ...load, url, ms: bench.ms(ms) });
+    const report = await generator.run({ ...load, url, ms: bench.ms(ms) });
     expectOk(report);
     return report;
   };
   const measureRelease = async (ms: number) => {
-    const meter = meterProcessors(services);
+    const meter = createCpuMeter(services);
     await meter.during(() => ask(load.url, ms));
     return meter.perRequest()[role] ?? Number.NaN;
   };
   const startServer = async (layers: readonly Layer[]) => {
     const server = startLayeredServer(bench);
-    const { url } = await server.ask({ ...settings, route, layers });
+    const { url } = await server.run({ ...settings, route, layers });
     return async (ms: number) => {
       const before = await cpuTimeOf(server.pid);
       const { answered } = await ask(url, ms);

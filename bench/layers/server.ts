@@ -35,7 +35,7 @@ import { hundredthsOf, timeText } from '../../app/syncstorage/times.ts';
 import { registerHeaders as registerTokenHeaders } from '../../app/tokenserver/headers.ts';
 import { registerHeaders } from '../../app/webhead/headers.ts';
 import { createTokenAuthentication } from '../../app/webhead/token-authentication.ts';
-import { answerRequests } from '../answer-requests.ts';
+import { handleParentRequests } from '../answer-requests.ts';
 import { AUDIENCE } from '../token/users.ts';
 import type { Layer, LayeredRoute } from './routes.ts';
 
@@ -60,7 +60,7 @@ const IDLE_MS_MAX = 86_400_000;
 const log = createLogger({ service: 'layers' });
 const now = Date.now;
 
-answerRequests(async (options: LayeredServer) => {
+handleParentRequests(async (options: LayeredServer) => {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;

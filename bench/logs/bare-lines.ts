@@ -5,7 +5,7 @@
 
 import { open } from 'node:fs/promises';
 import { Pool } from 'undici';
-import { answerRequests } from '../answer-requests.ts';
+import { handleParentRequests } from '../answer-requests.ts';
 import { makeLines } from './made-lines.ts';
 
 export interface BareLines {
@@ -21,36 +21,36 @@ const CALLS = 4;
 
 let pool: Pool | undefined;
 
-answerRequests(async ({ file, searchUrl, lines }: BareLines) => {
+handleParentRequests(async ({ file, searchUrl, lines }: BareLines) => {
   pool ??= new Pool(searchUrl, { connections: CALLS, pipelining: 1 });
-  const made = makeLines('bare', lines).map(({ id, text }) => ({
+  const entries = makeLines('bare', lines).map(({ id, text }) => ({
     text: `${text}\n`,
     row: `{"create":{"_index":"picl-idp-lines-2026.12.22","_id":"${id}"}}\n${text}\n`,
   }));
   const startedAt = performance.now();
-  await Promise.all([appendAll(file, made), sendAll(pool, made)]);
+  await Promise.all([appendAll(file, entries), sendAll(pool, entries)]);
   return { perSecond: (1000 * lines) / (performance.now() - startedAt) };
 });
 
-type Made = readonly { readonly text: string; readonly row: string }[];
+type Entries = readonly { readonly text: string; readonly row: string }[];
 
-async function appendAll(path: string, made: Made): Promise<void> {
+async function appendAll(path: string, entries: Entries): Promise<void> {
   const file = await open(path, 'a');
-  for (let start = 0; start < made.length; start += WRITE_LINES) {
-    const batch = made.slice(start, start + WRITE_LINES);
+  for (let start = 0; start < entries.length; start += WRITE_LINES) {
+    const batch = entries.slice(start, start + WRITE_LINES);
     await file.write(batch.map(({ text }) => text).join(''));
   }
   await file.close();
 }
 
-async function sendAll(search: Pool, made: Made): Promise<void> {
+async function sendAll(search: Pool, entries: Entries): Promise<void> {
   let start = 0;
   const send = async () => {
-    while (start < made.length) {
-      const body = made.slice(start, start + BULK_LINES).map(({ row }) => row);
+    while (start < entries.length) {
+      const body = entries.slice(start, start + BULK_LINES).map(({ row }) => row);
       start += BULK_LINES;
-      const answer = await search.request({ method: 'POST', path: '/_bulk', body: body.join('') });
-      await answer.body.json();
+      const response = await search.request({ method: 'POST', path: '/_bulk', body: body.join('') });
+      await response.body.json();
     }
   };
   await Promise.all(Array.from({ length: CALLS }, send));

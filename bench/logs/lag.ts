@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { createSegmentWriter } from '../../app/platform/log-segments.ts';
 import { linesTemplate } from '../../operator/logs/template.ts';
-import { makeAuthority, makeFolders, startAgent, unpackPrograms } from '../../test/log-agent/rig.ts';
+import { createTestCa, makeFolders, startAgent, unpackPrograms } from '../../test/log-agent/rig.ts';
 import { missingForCassandra } from '../../tools/cassandra/jars.ts';
 import { startOpenSearch } from '../../tools/opensearch/server.ts';
 import type { BenchRow } from '../bench-row.ts';
 import type { Workbench } from '../workbench.ts';
-import { type MadeLine, makeLines } from './made-lines.ts';
+import { makeLines, type SampleLine } from './made-lines.ts';
 import { startRouter } from './router.ts';
 
 const CORE = 0;
@@ -19,10 +19,10 @@ const LINES = 60_000;
 /** Every nth line is sampled. */
 const PROBE_EVERY = 40;
 const WRITE_EVERY_MS = 10;
-const LOOK_EVERY_MS = 100;
+const POLL_INTERVAL_MS = 100;
 /** Roughly the router's batching delay. */
 const BULK_EVERY_MS = 250;
-const PART = 0.99;
+const QUANTILE = 0.99;
 const INDEX = `picl-idp-lines-${new Date().toISOString().slice(0, 10).replaceAll('-', '.')}`;
 
 /**
@@ -52,28 +52,28 @@ export const logsLag: BenchRow = {
 async function startSearch(bench: Workbench): Promise<string> {
   const { url, stop } = await startOpenSearch(join(bench.folder, 'search'));
   bench.atEnd(stop);
-  await ask(`${url}/_index_template/picl-idp-lines`, 'PUT', linesTemplate({ machines: 1 }));
+  await sendRequest(`${url}/_index_template/picl-idp-lines`, 'PUT', linesTemplate({ machines: 1 }));
   // Create the index now, because an auto-created index is briefly unsearchable.
-  await ask(`${url}/${INDEX}`, 'PUT', {});
+  await sendRequest(`${url}/${INDEX}`, 'PUT', {});
   return url;
 }
 
 /** @returns a function that writes a log line as a service would */
-async function startPipeline(bench: Workbench, searchUrl: string): Promise<(line: MadeLine) => void> {
+async function startPipeline(bench: Workbench, searchUrl: string): Promise<(line: SampleLine) => void> {
   await unpackPrograms();
-  const authority = await makeAuthority();
+  const ca = await createTestCa();
   const port = await startRouter(bench, {
     searchUrl,
-    certificate: await authority.writeRouterSecret(bench.folder),
+    certificate: await ca.writeRouterSecret(bench.folder),
     core: CORE,
   });
   const folders = makeFolders(bench.folder);
-  const agent = await startAgent({ folders, secret: await authority.writeAgentSecret(bench.folder), port });
+  const agent = await startAgent({ folders, secret: await ca.writeAgentSecret(bench.folder), port });
   bench.atEnd(() => agent.end('SIGKILL'));
   const folder = join(folders.segments, 'webhead');
   await mkdir(folder);
-  const tellLost = (lines: number) => bench.fail(new Error(`${lines} lines could not be written`));
-  const write = createSegmentWriter({ folder, tellLost });
+  const onDropped = (lines: number) => bench.fail(new Error(`${lines} lines could not be written`));
+  const write = createSegmentWriter({ folder, onDropped });
   return ({ text }) => write(`${text}\n`);
 }
 
@@ -85,13 +85,13 @@ function sendBulks(searchUrl: string) {
     while (!ending.signal.aborted) {
       const body = rows.join('');
       rows = [];
-      if (body !== '') await ask(`${searchUrl}/_bulk?filter_path=errors`, 'POST', body);
+      if (body !== '') await sendRequest(`${searchUrl}/_bulk?filter_path=errors`, 'POST', body);
       await wait(BULK_EVERY_MS);
     }
   };
   const sent = send();
   return {
-    write: ({ id, text }: MadeLine) => void rows.push(`{"create":{"_index":"${INDEX}","_id":"${id}"}}\n${text}\n`),
+    write: ({ id, text }: SampleLine) => void rows.push(`{"create":{"_index":"${INDEX}","_id":"${id}"}}\n${text}\n`),
     end: () => {
       ending.abort();
       return sent;
@@ -101,7 +101,7 @@ function sendBulks(searchUrl: string) {
 
 interface Load {
   readonly searchUrl: string;
-  readonly write: (line: MadeLine) => void;
+  readonly write: (line: SampleLine) => void;
   readonly prefix: string;
   readonly lines: number;
 }
@@ -128,7 +128,7 @@ async function measureLag(bench: Workbench, { searchUrl, write, prefix, lines }:
     isWritten = true;
   });
   while (!isWritten || wanted.size > 0) {
-    await wait(LOOK_EVERY_MS);
+    await wait(POLL_INTERVAL_MS);
     for (const id of await findIds(searchUrl, [...wanted.keys()])) {
       lags.push((performance.now() - (wanted.get(id) ?? Number.NaN)) / 1000);
       wanted.delete(id);
@@ -136,24 +136,24 @@ async function measureLag(bench: Workbench, { searchUrl, write, prefix, lines }:
     bench.progress(`${prefix}: ${lags.length} of ${Math.ceil(made.length / PROBE_EVERY)} lines found`);
   }
   await written;
-  return lags.toSorted((left, right) => left - right)[Math.floor(PART * lags.length)] ?? Number.NaN;
+  return lags.toSorted((left, right) => left - right)[Math.floor(QUANTILE * lags.length)] ?? Number.NaN;
 }
 
 async function findIds(searchUrl: string, ids: readonly string[]): Promise<readonly string[]> {
   if (ids.length === 0) return [];
   const query = { query: { ids: { values: ids } }, size: ids.length, _source: false };
   const url = `${searchUrl}/${INDEX}/_search?filter_path=hits.hits._id`;
-  const answer = (await ask(url, 'POST', query)) as { hits?: { hits: readonly { _id: string }[] } };
-  return (answer.hits?.hits ?? []).map(({ _id: id }) => id);
+  const response = (await sendRequest(url, 'POST', query)) as { hits?: { hits: readonly { _id: string }[] } };
+  return (response.hits?.hits ?? []).map(({ _id: id }) => id);
 }
 
 /** @throws on an unsuccessful status */
-async function ask(url: string, method: 'POST' | 'PUT', body: object | string): Promise<unknown> {
-  const answer = await fetch(url, {
+async function sendRequest(url: string, method: 'POST' | 'PUT', body: object | string): Promise<unknown> {
+  const response = await fetch(url, {
     method,
     headers: { 'content-type': 'application/json' },
     body: typeof body === 'string' ? body : JSON.stringify(body),
   });
-  if (!answer.ok) throw new Error(`OpenSearch responded with status ${answer.status}: ${await answer.text()}`);
-  return answer.json();
+  if (!response.ok) throw new Error(`OpenSearch responded with status ${response.status}: ${await response.text()}`);
+  return response.json();
 }

@@ -5,7 +5,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { envelope, type LogIdentities, openSender } from '../../test/log-router/line-sender.ts';
-import { answerRequests } from '../answer-requests.ts';
+import { handleParentRequests } from '../answer-requests.ts';
 import { makeLines } from './made-lines.ts';
 
 export interface LogLoad {
@@ -45,7 +45,7 @@ const search = createServer((request, response) => {
 await new Promise<void>((resolve) => search.listen(0, '127.0.0.1', resolve));
 const searchUrl = `http://127.0.0.1:${(search.address() as AddressInfo).port}`;
 
-answerRequests(async ({ port, identities, lines }: LogLoad): Promise<LogLoadReport> => {
+handleParentRequests(async ({ port, identities, lines }: LogLoad): Promise<LogLoadReport> => {
   if (lines === 0) return { searchUrl, perSecond: 0 };
   loads += 1;
   const made = makeLines(`load${loads}`, lines).map(({ text }) => envelope(JSON.parse(text)));

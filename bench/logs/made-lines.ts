@@ -1,13 +1,13 @@
 /** Generates sample log lines like those of a busy webhead. */
 
-export interface MadeLine {
+export interface SampleLine {
   readonly id: string;
   /** The line as JSON. */
   readonly text: string;
 }
 
 /** @param prefix the id prefix, which must be unique within a benchmark */
-export function makeLines(prefix: string, count: number): readonly MadeLine[] {
+export function makeLines(prefix: string, count: number): readonly SampleLine[] {
   const time = new Date().toISOString();
   return Array.from({ length: count }, (_, index) => {
     const id = `${prefix}-${index}`;

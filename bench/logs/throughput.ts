@@ -3,7 +3,7 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { makeIdentities } from '../../test/log-router/line-sender.ts';
-import { alternate, type BenchRow } from '../bench-row.ts';
+import { type BenchRow, compareWithBaseline } from '../bench-row.ts';
 import { startBareLines, startLogLoad } from '../workers.ts';
 import { startRouter } from './router.ts';
 
@@ -23,13 +23,17 @@ export const logsThroughput: BenchRow = {
     const identities = await makeIdentities(bench.folder);
     const load = startLogLoad(bench, LOAD_CORE);
     const bare = startBareLines(bench, CORE);
-    const { searchUrl } = await load.ask({ port: 0, identities, lines: 0 });
+    const { searchUrl } = await load.run({ port: 0, identities, lines: 0 });
     const port = await startRouter(bench, { searchUrl, certificate: identities.reference, core: CORE });
     const lines = bench.count(LINES);
-    const askBare = async () => (await bare.ask({ file: join(bench.folder, 'bare'), searchUrl, lines })).perSecond;
-    const askRouter = async () => (await load.ask({ port, identities, lines })).perSecond;
-    await askBare();
-    await askRouter();
-    return { ...(await alternate(bench, { rounds: ROUNDS, bare: askBare, load: askRouter })), unit: 'lines/s' };
+    const measureBaseline = async () =>
+      (await bare.run({ file: join(bench.folder, 'bare'), searchUrl, lines })).perSecond;
+    const measureRouter = async () => (await load.run({ port, identities, lines })).perSecond;
+    await measureBaseline();
+    await measureRouter();
+    return {
+      ...(await compareWithBaseline(bench, { rounds: ROUNDS, bare: measureBaseline, load: measureRouter })),
+      unit: 'lines/s',
+    };
   },
 };

@@ -3,9 +3,9 @@
 import cassandra from 'cassandra-driver';
 import { ringLoginSchema } from '../../app/operator/cluster/logins.ts';
 import { readJsonSecret } from '../../app/platform/secrets.ts';
-import type { RingSettings } from '../../app/storage/cassandra/driver.ts';
+import type { CassandraStoreSettings } from '../../app/storage/cassandra/driver.ts';
 import type { Values } from '../../app/storage/cassandra/ring-client.ts';
-import { answerRequests } from '../answer-requests.ts';
+import { handleParentRequests } from '../answer-requests.ts';
 
 /** A consistency level, as the driver names it. */
 type Consistency = 'localQuorum' | 'eachQuorum' | 'all' | 'serial' | 'localSerial';
@@ -21,8 +21,8 @@ export interface BareStatement {
 /** Steps run in order. The statements within a step run concurrently. */
 export type Sequence = readonly (readonly BareStatement[])[];
 
-export type BareRingWork =
-  | { readonly kind: 'connect'; readonly settings: RingSettings }
+export type BareCassandraWork =
+  | { readonly kind: 'connect'; readonly settings: CassandraStoreSettings }
   /** Runs the sequences round-robin for `ms`. */
   | { readonly kind: 'repeat'; readonly sequences: readonly Sequence[]; readonly inFlight: number; readonly ms: number }
   /** Runs each sequence once. */
@@ -30,9 +30,9 @@ export type BareRingWork =
 
 let client: cassandra.Client | undefined;
 
-answerRequests(async (work: BareRingWork) => ({ perSecond: await run(work) }));
+handleParentRequests(async (work: BareCassandraWork) => ({ perSecond: await run(work) }));
 
-async function run(work: BareRingWork): Promise<number> {
+async function run(work: BareCassandraWork): Promise<number> {
   if (work.kind === 'connect') {
     client = await connect(work.settings);
     return 0;
@@ -52,7 +52,7 @@ async function run(work: BareRingWork): Promise<number> {
   return (1000 * count) / (performance.now() - startedAt);
 }
 
-async function connect(settings: RingSettings): Promise<cassandra.Client> {
+async function connect(settings: CassandraStoreSettings): Promise<cassandra.Client> {
   const { username, password, authorityPem } = await readJsonSecret(settings.CASSANDRA_ROLE_SECRET, ringLoginSchema);
   const connected = new cassandra.Client({
     contactPoints: [...settings.CASSANDRA_CONTACT_POINTS],

@@ -1,6 +1,6 @@
 /** A worker that sends `createAccount` commands to a dbwriter, as webheads do. */
 
-import { answerRequests } from '../answer-requests.ts';
+import { handleParentRequests } from '../answer-requests.ts';
 import { createAll } from './create.ts';
 
 export interface CreateLoad {
@@ -11,7 +11,7 @@ export interface CreateLoad {
   readonly inFlight: number;
 }
 
-answerRequests(async (load: CreateLoad) => ({
+handleParentRequests(async (load: CreateLoad) => ({
   perSecond: (await createAll(load)).perSecond,
   answered: load.creations,
 }));

@@ -8,7 +8,7 @@ import { type Signer, signerOf } from '../signers.ts';
 import type { CreateLoad } from './create-load.ts';
 import { newCreation } from './creations.ts';
 
-const CALL_MS_MAX = 10_000;
+const CALL_TIMEOUT_MS = 10_000;
 
 /** Creates `creations` accounts. @throws if any creation fails. */
 export async function createAll({
@@ -18,7 +18,7 @@ export async function createAll({
   inFlight,
 }: CreateLoad): Promise<{ perSecond: number; signers: readonly Signer[] }> {
   const secrets = await readPairSecrets(secret);
-  const calls = { connectionsMax: inFlight, callsMax: inFlight, timeoutMs: CALL_MS_MAX };
+  const calls = { connectionsMax: inFlight, callsMax: inFlight, timeoutMs: CALL_TIMEOUT_MS };
   const caller = createServiceCaller({ url, secrets, ...calls });
   const { createAccount } = createRemoteWriter(COMMANDS, { caller });
   const inputs = Array.from({ length: creations }, newCreation);

@@ -6,7 +6,7 @@ import { createCommands } from '../../app/dbwriter/commands/create-commands.ts';
 import { createLimits } from '../../app/dbwriter/limits/limits.ts';
 import { createMicrosecondClock } from '../../app/storage/cassandra/clock.ts';
 import { createConfirmations } from '../../app/storage/cassandra/confirmation.ts';
-import type { RingClient } from '../../app/storage/cassandra/ring-client.ts';
+import type { CassandraClient } from '../../app/storage/cassandra/ring-client.ts';
 import { createCassandraStore } from '../../app/storage/cassandra/store.ts';
 import type { CommandInput } from '../../app/storage/commands/table.ts';
 import type { BareStatement, Sequence } from './bare-ring.ts';
@@ -72,10 +72,10 @@ export function createRecorder({
 }
 
 /** A fake client that records statements. Concurrent statements are grouped into one step. */
-function recordingClient(regions: readonly string[]): { client: RingClient; take: () => Sequence } {
+function recordingClient(regions: readonly string[]): { client: CassandraClient; take: () => Sequence } {
   let steps: BareStatement[][] = [];
   let current: BareStatement[] | undefined;
-  const ask = async <Answer>(statement: BareStatement, answer: Answer): Promise<Answer> => {
+  const record = async <Result>(statement: BareStatement, result: Result): Promise<Result> => {
     if (current === undefined) {
       current = [];
       steps.push(current);
@@ -83,7 +83,7 @@ function recordingClient(regions: readonly string[]): { client: RingClient; take
     current.push(statement);
     await new Promise((resolve) => setImmediate(resolve));
     current = undefined;
-    return answer;
+    return result;
   };
   const confirmed = {
     'each-quorum': 'eachQuorum',
@@ -91,15 +91,15 @@ function recordingClient(regions: readonly string[]): { client: RingClient; take
     'local-serial': 'localSerial',
     all: 'all',
   } as const;
-  const client: RingClient = {
+  const client: CassandraClient = {
     read: (cql, parameters, options) => {
       const consistency = options?.confirmed === undefined ? 'localQuorum' : confirmed[options.confirmed];
-      return ask({ cql, parameters, consistency }, []);
+      return record({ cql, parameters, consistency }, []);
     },
-    write: (cql, parameters) => ask({ cql, parameters, consistency: 'localQuorum' }, undefined),
+    write: (cql, parameters) => record({ cql, parameters, consistency: 'localQuorum' }, undefined),
     decide: (cql, parameters, scope) => {
       const serialConsistency = scope === 'world' ? 'serial' : 'localSerial';
-      return ask({ cql, parameters, consistency: 'localQuorum', serialConsistency }, { applied: true });
+      return record({ cql, parameters, consistency: 'localQuorum', serialConsistency }, { applied: true });
     },
     timestamp: createMicrosecondClock({ now: Date.now }),
     dataCentres: () => regions,

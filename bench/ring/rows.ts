@@ -4,16 +4,16 @@ import { availableParallelism } from 'node:os';
 import { normalizeEmail } from '../../app/accounts/email-address.ts';
 import { storedTokenId } from '../../app/accounts/sealing.ts';
 import { STATEMENTS } from '../../app/storage/cassandra/statements.ts';
-import { missingForRing } from '../../tools/prove/ring/missing-for-ring.ts';
-import type { Ring } from '../../tools/prove/ring/ring.ts';
-import { alternate, type BenchRow } from '../bench-row.ts';
-import { meterProcessors } from '../processor-time.ts';
+import { missingClusterPrerequisites } from '../../tools/prove/ring/missing-for-ring.ts';
+import type { TestCluster } from '../../tools/prove/ring/ring.ts';
+import { type BenchRow, compareWithBaseline } from '../bench-row.ts';
+import { createCpuMeter } from '../processor-time.ts';
 import { type Services, startServices } from '../services.ts';
-import { expectOk, rateOfAll, startBareRing, startCreateLoad, startGenerator } from '../workers.ts';
+import { expectOk, rateOfAll, startBareCassandra, startCreateLoad, startGenerator } from '../workers.ts';
 import type { Sequence } from './bare-ring.ts';
 import { createAll } from './create.ts';
 import { createRecorder } from './creations.ts';
-import { hasRing, useSharedRing } from './shared-ring.ts';
+import { hasRunningCluster, useSharedCluster } from './shared-ring.ts';
 
 const CORES = availableParallelism();
 const ROUNDS = 9;
@@ -28,16 +28,18 @@ const CREATIONS_IN_FLIGHT = 16;
 /** Concurrency of the warm-up rounds. It ramps up because cold JVMs time out under full load. */
 const WARM_UPS_IN_FLIGHT = [2, 4, 8, CREATIONS_IN_FLIGHT];
 
-const missing = () => (hasRing() ? [] : missingForRing());
+const missing = () => (hasRunningCluster() ? [] : missingClusterPrerequisites());
 
 export const ringReady: BenchRow = {
   name: 'ring.ready',
   bar: 90,
   atMost: true,
   missing: () =>
-    hasRing() ? ['a cluster to start: PICL_IDP_RING names one that is already running'] : missingForRing(),
+    hasRunningCluster()
+      ? ['a cluster to start: PICL_IDP_RING names one that is already running']
+      : missingClusterPrerequisites(),
   run: async () => {
-    const { readySeconds } = await useSharedRing();
+    const { readySeconds } = await useSharedCluster();
     return { value: readySeconds, limit: 1, ratio: readySeconds, unit: 's' };
   },
 };
@@ -48,28 +50,28 @@ export const cassandraStatusPoll: BenchRow = {
   bar: 0.85,
   missing,
   run: async (bench) => {
-    const { ring } = await useSharedRing();
-    const { region } = placeOf(ring);
+    const { ring } = await useSharedCluster();
+    const { region } = servingRegionsOf(ring);
     const services = await startServices(bench, { ring: ring.access(region) });
     const generator = startGenerator(bench);
-    const readers = Array.from({ length: CORES }, () => startBareRing(bench));
+    const readers = Array.from({ length: CORES }, () => startBareCassandra(bench));
     await rateOfAll(readers, { kind: 'connect', settings: ring.settings(region, 'webhead') });
     const creations = bench.count(SIGNERS);
     const { signers } = await createAll({ ...dbwriterOf(services), creations, inFlight: SIGNERS_AT_ONCE });
     const sequences = signers.map(({ id, email }) => pollSequence(storedTokenId(id), normalizeEmail(email)));
-    const asked = { url: services.url('webhead'), method: 'GET', path: '/v1/recovery_email/status' } as const;
-    const poll = (ms: number) => generator.ask({ ...asked, signers, connections: POLLS_IN_FLIGHT, ms: bench.ms(ms) });
+    const request = { url: services.url('webhead'), method: 'GET', path: '/v1/recovery_email/status' } as const;
+    const poll = (ms: number) => generator.run({ ...request, signers, connections: POLLS_IN_FLIGHT, ms: bench.ms(ms) });
     const read = (ms: number) =>
       rateOfAll(readers, { kind: 'repeat', sequences, inFlight: POLLS_IN_FLIGHT / CORES, ms: bench.ms(ms) });
     await read(POLL_WARM_UP_MS);
     await poll(POLL_WARM_UP_MS);
-    const meter = meterProcessors(services);
-    const figures = await alternate(bench, {
+    const meter = createCpuMeter(services);
+    const result = await compareWithBaseline(bench, {
       rounds: ROUNDS,
       bare: () => read(POLL_MS),
       load: async () => expectOk(await meter.during(() => poll(POLL_MS))),
     });
-    return { ...figures, unit: 'polls/s', processorMs: meter.perRequest() };
+    return { ...result, unit: 'polls/s', processorMs: meter.perRequest() };
   },
 };
 
@@ -87,31 +89,31 @@ export const cassandraCreate: BenchRow = {
   bar: 0.7,
   missing,
   run: async (bench) => {
-    const { ring } = await useSharedRing();
-    const { region, regions } = placeOf(ring);
+    const { ring } = await useSharedCluster();
+    const { region, regions } = servingRegionsOf(ring);
     const services = await startServices(bench, { ring: ring.access(region) });
     const creator = startCreateLoad(bench);
-    const bare = startBareRing(bench);
+    const bare = startBareCassandra(bench);
     const record = createRecorder({ region, regions });
-    await bare.ask({ kind: 'connect', settings: ring.settings(region, 'dbwriter') });
+    await bare.run({ kind: 'connect', settings: ring.settings(region, 'dbwriter') });
     const creations = bench.count(CREATIONS);
-    const create = (inFlight = CREATIONS_IN_FLIGHT) => creator.ask({ ...dbwriterOf(services), creations, inFlight });
+    const create = (inFlight = CREATIONS_IN_FLIGHT) => creator.run({ ...dbwriterOf(services), creations, inFlight });
     const send = async (inFlight = CREATIONS_IN_FLIGHT) => {
       const sequences: Sequence[] = [];
       while (sequences.length < creations) sequences.push(await record());
-      return (await bare.ask({ kind: 'once', sequences, inFlight })).perSecond;
+      return (await bare.run({ kind: 'once', sequences, inFlight })).perSecond;
     };
     for (const inFlight of WARM_UPS_IN_FLIGHT) {
       await create(inFlight);
       await send(inFlight);
     }
-    const meter = meterProcessors(services);
-    const figures = await alternate(bench, {
+    const meter = createCpuMeter(services);
+    const result = await compareWithBaseline(bench, {
       rounds: ROUNDS,
       bare: () => send(),
       load: async () => (await meter.during(() => create())).perSecond,
     });
-    return { ...figures, unit: 'creations/s', processorMs: meter.perRequest() };
+    return { ...result, unit: 'creations/s', processorMs: meter.perRequest() };
   },
 };
 
@@ -121,7 +123,7 @@ function dbwriterOf(services: Services): { readonly url: string; readonly secret
 }
 
 /** Returns the region under test and all serving regions. */
-function placeOf({ description }: Ring): { region: string; regions: readonly string[] } {
+function servingRegionsOf({ description }: TestCluster): { region: string; regions: readonly string[] } {
   const regions = description.regions.filter(({ holds }) => holds === 'everything').map(({ name }) => name);
   return { region: regions[0] ?? '', regions };
 }

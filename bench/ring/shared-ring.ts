@@ -4,28 +4,28 @@
  */
 
 import { fetchCassandra } from '../../tools/cassandra/jars.ts';
-import type { Ring } from '../../tools/prove/ring/ring.ts';
-import { startRing, useRing } from '../../tools/prove/ring/use-ring.ts';
+import type { TestCluster } from '../../tools/prove/ring/ring.ts';
+import { startTestCluster, useTestCluster } from '../../tools/prove/ring/use-ring.ts';
 
-interface SharedRing {
-  readonly ring: Ring;
+interface SharedCluster {
+  readonly ring: TestCluster;
   /** Time to start the cluster and create its roles, keyspaces and tables, excluding the download. */
   readonly readySeconds: number;
 }
 
-let shared: Promise<SharedRing> | undefined;
+let shared: Promise<SharedCluster> | undefined;
 
 /** PICL_IDP_RING names the directory of a cluster that is already running. */
-export const hasRing = () => process.env['PICL_IDP_RING'] !== undefined;
+export const hasRunningCluster = () => process.env['PICL_IDP_RING'] !== undefined;
 
-export function useSharedRing(): Promise<SharedRing> {
+export function useSharedCluster(): Promise<SharedCluster> {
   shared ??= start();
   return shared;
 }
 
-async function start(): Promise<SharedRing> {
-  if (!hasRing()) await fetchCassandra();
+async function start(): Promise<SharedCluster> {
+  if (!hasRunningCluster()) await fetchCassandra();
   const startedAt = performance.now();
-  const ring = await (hasRing() ? useRing() : startRing());
+  const ring = await (hasRunningCluster() ? useTestCluster() : startTestCluster());
   return { ring, readySeconds: (performance.now() - startedAt) / 1000 };
 }

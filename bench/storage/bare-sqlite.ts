@@ -5,8 +5,8 @@
 
 import type { DatabaseSync } from 'node:sqlite';
 import { openRecords } from '../../app/syncstorage/store/database.ts';
-import { answerRequests } from '../answer-requests.ts';
-import { type MadeRecord, makeRecords } from './records.ts';
+import { handleParentRequests } from '../answer-requests.ts';
+import { makeRecords, type SampleRecord } from './records.ts';
 
 export interface BareStorageWork {
   readonly file: string;
@@ -17,10 +17,12 @@ export interface BareStorageWork {
   readonly ms?: number;
 }
 
-let open: { readonly file: string; readonly made: Made; readonly write: ReturnType<typeof prepareWrite> } | undefined;
-type Made = readonly (readonly MadeRecord[])[];
+let open:
+  | { readonly file: string; readonly made: RecordsByUser; readonly write: ReturnType<typeof prepareWrite> }
+  | undefined;
+type RecordsByUser = readonly (readonly SampleRecord[])[];
 
-answerRequests(async ({ file, users, records, ms = 0 }: BareStorageWork) => {
+handleParentRequests(async ({ file, users, records, ms = 0 }: BareStorageWork) => {
   if (open?.file !== file) {
     const made = Array.from({ length: users }, (_, user) => makeRecords(user * records, records));
     open = { file, made, write: prepareWrite(openRecords(file)) };
@@ -35,7 +37,7 @@ answerRequests(async ({ file, users, records, ms = 0 }: BareStorageWork) => {
   return { perSecond: (1000 * count) / (performance.now() - startedAt) };
 });
 
-function prepareWrite(database: DatabaseSync): (user: number, records: readonly MadeRecord[]) => void {
+function prepareWrite(database: DatabaseSync): (user: number, records: readonly SampleRecord[]) => void {
   const setUser = database.prepare('INSERT OR REPLACE INTO users (uid, modified) VALUES (?, ?)');
   const setCollection = database.prepare(
     'INSERT OR REPLACE INTO collections (number, uid, name, modified) VALUES (?1, ?1, ?2, ?3)',

@@ -4,7 +4,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as wait } from 'node:timers/promises';
 import { LIMITS } from '../../app/syncstorage/limits.ts';
 import type { BenchRow } from '../bench-row.ts';
-import { loopDelayOf } from '../loop-delay-of.ts';
+import { readLoopDelay } from '../loop-delay-of.ts';
 import type { Workbench } from '../workbench.ts';
 import { send, sendOk, type UserCall } from './client.ts';
 import { type StorageService, startStorage } from './environment.ts';
@@ -31,9 +31,9 @@ export const storageDelay: BenchRow = {
     let value = 0;
     for (const [name, load] of Object.entries(loadsOf(bench, service))) {
       bench.progress(name);
-      await loopDelayOf(served, { withCpu: true });
+      await readLoopDelay(served, { withCpu: true });
       const longest = await longestWaitDuring(service, () => load().then(() => wait(bench.ms(AFTERMATH_MS))));
-      const { longest: blocked, longestCpu } = await loopDelayOf(served);
+      const { longest: blocked, longestCpu } = await readLoopDelay(served);
       details.push(
         `${name}: ${longest.toFixed(0)} ms; longest step ${blocked.toFixed(0)} ms, ${longestCpu.toFixed(0)} ms of CPU`,
       );

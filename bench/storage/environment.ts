@@ -8,7 +8,7 @@ import { signingSecretSchema } from '../../app/assignments/signing-secret.ts';
 import { writeHawkHeader } from '../../app/platform/hawk/header.ts';
 import { hawkMac } from '../../app/platform/hawk/mac.ts';
 import { readJsonSecret } from '../../app/platform/secrets.ts';
-import type { ReadyRequest } from '../generator.ts';
+import type { PresignedRequest } from '../generator.ts';
 import { LOOP_DELAY } from '../loop-delay-of.ts';
 import { createDataFolder, type Services, startServices } from '../services.ts';
 import type { Workbench } from '../workbench.ts';
@@ -30,7 +30,7 @@ export interface StorageService {
     uid: number,
     path: string,
     body?: string,
-  ): ReadyRequest & { readonly path: string };
+  ): PresignedRequest & { readonly path: string };
 }
 
 interface StorageOptions {

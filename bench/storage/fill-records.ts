@@ -6,7 +6,7 @@ import { COLLECTION_NAMES, makeRecords } from './records.ts';
 /** Each collection's share of a typical user's records. */
 const SHARES: Readonly<Record<string, number>> = { history: 0.7, bookmarks: 0.2, passwords: 0.05, forms: 0.05 };
 const BATCH_RECORDS = 10_000;
-const USERS_A_TRANSACTION = 50;
+const USERS_PER_TRANSACTION = 50;
 /** The last commit and checkpoint flush the file; otherwise the service's first checkpoint would wait for that. */
 const FINISH =
   'COMMIT; PRAGMA synchronous = FULL; INSERT OR REPLACE INTO probe (id, filler) VALUES (1, randomblob(16)); PRAGMA wal_checkpoint(TRUNCATE)';
@@ -26,7 +26,7 @@ export function fillRecords(
   const records = makeRecords(0, recordsEach);
   const time = Math.floor(Date.now() / 10);
   for (let user = 0; user < users; user += 1) {
-    if (user % USERS_A_TRANSACTION === 0) database.exec(user === 0 ? 'BEGIN' : 'COMMIT; BEGIN');
+    if (user % USERS_PER_TRANSACTION === 0) database.exec(user === 0 ? 'BEGIN' : 'COMMIT; BEGIN');
     addUser.run(user + 1, time);
     for (const [index, name] of COLLECTION_NAMES.entries()) {
       const number = user * COLLECTION_NAMES.length + index + 1;

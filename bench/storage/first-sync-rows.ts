@@ -2,7 +2,7 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { type BenchRow, median } from '../bench-row.ts';
-import { loopDelayOf } from '../loop-delay-of.ts';
+import { readLoopDelay } from '../loop-delay-of.ts';
 import { memoryOfTree } from '../memory.ts';
 import { startBareStorage } from '../workers.ts';
 import { startStorage } from './environment.ts';
@@ -23,28 +23,28 @@ export const storageFirstSync: BenchRow = {
     const service = await startStorage(bench, { users: 1, recordsEach: 1, reportsDelay: true });
     const bare = startBareStorage(bench);
     const bodies = uploadsOf(bench.count(RECORDS));
-    const seen: { value: number; limit: number; uploadStop: number; readSeconds: number; readStop: number }[] = [];
+    const samples: { value: number; limit: number; uploadStop: number; readSeconds: number; readStop: number }[] = [];
     for (let round = 0; round < bench.rounds(ROUNDS); round += 1) {
       const uid = 100 + round;
       const work = { users: bodies.length, records: UPLOAD_RECORDS, file: `${bench.folder}/bare-${round}.sqlite` };
-      const limit = bodies.length / (await bare.ask(work)).perSecond;
-      const stopOf = async () => (await loopDelayOf(service.services.process('syncstorage'))).longest;
-      await stopOf();
+      const limit = bodies.length / (await bare.run(work)).perSecond;
+      const longestStall = async () => (await readLoopDelay(service.services.process('syncstorage'))).longest;
+      await longestStall();
       const value = await secondsOf(() => uploadAll(service, uid, bodies));
-      const uploadStop = await stopOf();
+      const uploadStop = await longestStall();
       const readSeconds = await secondsOf(() => readAll(service, uid));
-      seen.push({ value, limit, uploadStop, readSeconds, readStop: await stopOf() });
+      samples.push({ value, limit, uploadStop, readSeconds, readStop: await longestStall() });
       bench.progress(`round ${round + 1}: ${value.toFixed(1)} s`);
     }
-    const middle = (name: keyof (typeof seen)[number]) => median(seen.map((one) => one[name]));
+    const medianOf = (name: keyof (typeof samples)[number]) => median(samples.map((one) => one[name]));
     return {
-      value: middle('value'),
-      limit: middle('limit'),
-      ratio: median(seen.map(({ value, limit }) => value / limit)),
+      value: medianOf('value'),
+      limit: medianOf('limit'),
+      ratio: median(samples.map(({ value, limit }) => value / limit)),
       unit: 's',
       details: [
-        `longest event loop delay during the upload: ${middle('uploadStop').toFixed(0)} ms`,
-        `download in one response: ${middle('readSeconds').toFixed(1)} s, longest event loop delay ${middle('readStop').toFixed(0)} ms`,
+        `longest event loop delay during the upload: ${medianOf('uploadStop').toFixed(0)} ms`,
+        `download in one response: ${medianOf('readSeconds').toFixed(1)} s, longest event loop delay ${medianOf('readStop').toFixed(0)} ms`,
       ],
     };
   },

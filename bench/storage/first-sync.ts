@@ -21,30 +21,33 @@ export async function uploadAll(service: StorageService, uid: number, bodies: re
   for (const [index, body] of bodies.entries()) {
     const isLast = (index + 1) % uploadsInBatch === 0 || index === bodies.length - 1;
     const path = `${COLLECTION}?batch=${batch}${isLast ? '&commit=true' : ''}`;
-    const answer = JSON.parse(await ask(service, 'POST', { uid, path, body })) as { batch: string; success: string[] };
-    if (answer.success.length === 0) throw new Error('an upload was rejected');
-    batch = isLast ? 'true' : encodeURIComponent(answer.batch);
+    const response = JSON.parse(await sendRequest(service, 'POST', { uid, path, body })) as {
+      batch: string;
+      success: string[];
+    };
+    if (response.success.length === 0) throw new Error('an upload was rejected');
+    batch = isLast ? 'true' : encodeURIComponent(response.batch);
   }
 }
 
 /** Downloads all records in one response, as mobile clients do. @returns the response size */
 export async function readAll(service: StorageService, uid: number): Promise<number> {
-  return (await ask(service, 'GET', { uid, path: `${COLLECTION}?full=1` })).length;
+  return (await sendRequest(service, 'GET', { uid, path: `${COLLECTION}?full=1` })).length;
 }
 
-async function ask(
+async function sendRequest(
   { url, request }: StorageService,
   method: 'GET' | 'POST',
   { uid, path, body }: { readonly uid: number; readonly path: string; readonly body?: string },
 ): Promise<string> {
   const { path: resource, headers } = request(method, uid, path);
   const authorization = headers.slice(headers.indexOf(' ') + 1).trim();
-  const answer = await fetch(url + resource, {
+  const response = await fetch(url + resource, {
     method,
     headers: { authorization, 'content-type': 'application/json' },
     body: body ?? null,
   });
-  const text = await answer.text();
-  if (!answer.ok) throw new Error(`${method} ${path} responded with ${answer.status} ${text}`);
+  const text = await response.text();
+  if (!response.ok) throw new Error(`${method} ${path} responded with ${response.status} ${text}`);
   return text;
 }

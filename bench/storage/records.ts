@@ -3,8 +3,8 @@
 import { createHash } from 'node:crypto';
 
 /** A bookmark or history record is 0.3 to 1.0 KB. */
-const SEALED_BYTES_MIN = 144;
-const SEALED_BYTES_SPREAD = 480;
+const CIPHERTEXT_BYTES_MIN = 144;
+const CIPHERTEXT_BYTES_SPREAD = 480;
 const DIGEST_BYTES = 64;
 
 /** The collections of a Firefox that syncs every data type. */
@@ -21,16 +21,16 @@ export const COLLECTION_NAMES = [
   'meta',
 ] as const;
 
-export interface MadeRecord {
+export interface SampleRecord {
   readonly id: string;
   readonly payload: string;
   readonly sortindex: number;
 }
 
 /** Deterministic: the same number always gives the same record. */
-function makeRecord(number: number): MadeRecord {
+function makeRecord(number: number): SampleRecord {
   const seed = digest(`record ${number}`);
-  const length = SEALED_BYTES_MIN + (seed.readUInt16LE(0) % SEALED_BYTES_SPREAD);
+  const length = CIPHERTEXT_BYTES_MIN + (seed.readUInt16LE(0) % CIPHERTEXT_BYTES_SPREAD);
   const parts = Array.from({ length: Math.ceil(length / DIGEST_BYTES) }, (_, part) => digest(`${number} ${part}`));
   const payload = JSON.stringify({
     ciphertext: Buffer.concat(parts).subarray(0, length).toString('base64'),
@@ -40,7 +40,7 @@ function makeRecord(number: number): MadeRecord {
   return { id: seed.toString('base64url', 48, 57), payload, sortindex: seed.readUInt16LE(2) };
 }
 
-export function makeRecords(from: number, count: number): readonly MadeRecord[] {
+export function makeRecords(from: number, count: number): readonly SampleRecord[] {
   return Array.from({ length: count }, (_, index) => makeRecord(from + index));
 }
 

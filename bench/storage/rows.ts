@@ -1,8 +1,8 @@
 /** Benchmarks of the storage service's everyday reads and writes. */
 
-import { alternate, type BenchResult, type BenchRow } from '../bench-row.ts';
-import type { ReadyRequest } from '../generator.ts';
-import { meterProcessors, type ProcessorMeter } from '../processor-time.ts';
+import { type BenchResult, type BenchRow, compareWithBaseline } from '../bench-row.ts';
+import type { PresignedRequest } from '../generator.ts';
+import { type CpuMeter, createCpuMeter } from '../processor-time.ts';
 import type { Workbench } from '../workbench.ts';
 import { expectOk, startBareRoute, startBareStorage, startGenerator } from '../workers.ts';
 import { type StorageService, startStorage } from './environment.ts';
@@ -14,7 +14,7 @@ const FEW = 10;
 const MANY = 1000;
 const RECORDS_EACH = 1000;
 /** The size of a typical incremental upload, after visiting a few pages. */
-const NEWS_RECORDS = 10;
+const INCREMENTAL_RECORDS = 10;
 const CONNECTIONS = 10;
 const ROUNDS = 9;
 const SLICE_MS = 700;
@@ -31,8 +31,8 @@ export const storageWrite: BenchRow = {
     const users = bench.count(USERS);
     const bare = startBareStorage(bench);
     const work = { file: `${bench.folder}/bare.sqlite`, users, records: BATCH_RECORDS };
-    const askBare = async () => (await bare.ask({ ...work, ms: bench.ms(SLICE_MS) })).perSecond;
-    return { ...(await against(bench, askBare, uploads(service, users, BATCH_RECORDS))), unit: 'batches/s' };
+    const measureBaseline = async () => (await bare.run({ ...work, ms: bench.ms(SLICE_MS) })).perSecond;
+    return { ...(await against(bench, measureBaseline, uploads(service, users, BATCH_RECORDS))), unit: 'batches/s' };
   },
 };
 
@@ -44,11 +44,11 @@ export const storageRead: BenchRow = {
   bar: 0.45,
   run: async (bench) => {
     const service = await bench.shared(startWithUsers);
-    const { url } = await startBareRoute(bench).ask({ processes: 1 });
-    const looks = lookUps(service, bench.count(USERS));
-    const askBare = () => ask(bench, { ...looks, url });
-    await askBare();
-    return { ...(await against(bench, askBare, looks)), unit: 'requests/s' };
+    const { url } = await startBareRoute(bench).run({ processes: 1 });
+    const reads = lookUps(service, bench.count(USERS));
+    const measureBaseline = () => measureRate(bench, { ...reads, url });
+    await measureBaseline();
+    return { ...(await against(bench, measureBaseline, reads)), unit: 'requests/s' };
   },
 };
 
@@ -61,34 +61,36 @@ export const storageGrowth: BenchRow = {
       const users = bench.count(whole);
       bench.progress(`filling: ${users} users`);
       const service = await startStorage(bench, { users, recordsEach: bench.count(RECORDS_EACH) });
-      const [looks, news] = [lookUps(service, users), uploads(service, users, NEWS_RECORDS)];
-      const meter = meterProcessors(service.services);
-      const both = async () => 2 / (1 / (await ask(bench, looks, meter)) + 1 / (await ask(bench, news, meter)));
+      const [reads, writes] = [lookUps(service, users), uploads(service, users, INCREMENTAL_RECORDS)];
+      const meter = createCpuMeter(service.services);
+      const both = async () =>
+        2 / (1 / (await measureRate(bench, reads, meter)) + 1 / (await measureRate(bench, writes, meter)));
       // Warm up every user: their first requests verify the token and insert new records.
-      for (const asked of [looks, news])
-        for (let answered = 0; answered < users; ) answered += (await ask(bench, asked)) * (bench.ms(SLICE_MS) / 1000);
+      for (const workload of [reads, writes])
+        for (let answered = 0; answered < users; )
+          answered += (await measureRate(bench, workload)) * (bench.ms(SLICE_MS) / 1000);
       return { both, meter };
     };
     const [few, many] = [await loadOf(FEW), await loadOf(MANY)];
-    const figures = await alternate(bench, { rounds: ROUNDS, bare: few.both, load: many.both });
-    return { ...figures, unit: 'requests/s', processorMs: many.meter.perRequest() };
+    const result = await compareWithBaseline(bench, { rounds: ROUNDS, bare: few.both, load: many.both });
+    return { ...result, unit: 'requests/s', processorMs: many.meter.perRequest() };
   },
 };
 
-interface Asked {
+interface Workload {
   readonly url: string;
   readonly method: 'GET' | 'POST';
-  readonly ready: readonly ReadyRequest[];
+  readonly ready: readonly PresignedRequest[];
 }
 
 const numbersTo = (count: number) => Array.from({ length: count }, (_, index) => index + 1);
 
-function lookUps(service: StorageService, users: number): Asked & Pick<StorageService, 'services'> {
+function lookUps(service: StorageService, users: number): Workload & Pick<StorageService, 'services'> {
   const ready = numbersTo(users).map((uid) => service.request('GET', uid, '/info/collections'));
   return { ...service, method: 'GET', ready };
 }
 
-function uploads(service: StorageService, users: number, records: number): Asked & Pick<StorageService, 'services'> {
+function uploads(service: StorageService, users: number, records: number): Workload & Pick<StorageService, 'services'> {
   const ready = numbersTo(users).map((uid) => {
     const body = JSON.stringify(makeRecords(uid * records, records));
     return service.request('POST', uid, '/storage/history?batch=true&commit=true', body);
@@ -99,17 +101,21 @@ function uploads(service: StorageService, users: number, records: number): Asked
 async function against(
   bench: Workbench,
   bare: () => Promise<number>,
-  asked: Asked & Pick<StorageService, 'services'>,
+  workload: Workload & Pick<StorageService, 'services'>,
 ): Promise<Omit<BenchResult, 'unit'>> {
-  await ask(bench, asked);
-  const meter = meterProcessors(asked.services);
-  const figures = await alternate(bench, { rounds: ROUNDS, bare, load: () => ask(bench, asked, meter) });
-  return { ...figures, processorMs: meter.perRequest() };
+  await measureRate(bench, workload);
+  const meter = createCpuMeter(workload.services);
+  const result = await compareWithBaseline(bench, {
+    rounds: ROUNDS,
+    bare,
+    load: () => measureRate(bench, workload, meter),
+  });
+  return { ...result, processorMs: meter.perRequest() };
 }
 
 /** @returns responses per second */
-async function ask(bench: Workbench, { url, method, ready }: Asked, meter?: ProcessorMeter): Promise<number> {
+async function measureRate(bench: Workbench, { url, method, ready }: Workload, meter?: CpuMeter): Promise<number> {
   const generator = bench.shared(startGenerator);
   const load = { url, method, ready, path: '', signers: [], connections: CONNECTIONS, ms: bench.ms(SLICE_MS) };
-  return expectOk(await (meter === undefined ? generator.ask(load) : meter.during(() => generator.ask(load))));
+  return expectOk(await (meter === undefined ? generator.run(load) : meter.during(() => generator.run(load))));
 }

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { attestedUser, readBackedAssertion } from '../../app/browserid/assertion.ts';
 import { createSignatureVerifier } from '../../app/browserid/signatures.ts';
 import { verifyByLibrary } from '../../test/support/browserid-library.ts';
-import { answerRequests } from '../answer-requests.ts';
+import { handleParentRequests } from '../answer-requests.ts';
 
 export interface Verification {
   readonly by: 'us' | 'library';
@@ -24,7 +24,7 @@ registerHooks({
 
 const { check } = createSignatureVerifier();
 
-answerRequests(async (asked: Verification) => ({ perSecond: await verifyFor(asked) }));
+handleParentRequests(async (request: Verification) => ({ perSecond: await verifyFor(request) }));
 
 async function verifyFor({ by, assertions, audience, document, ms }: Verification): Promise<number> {
   const issuerKeys = [JSON.stringify(document['public-key'])];

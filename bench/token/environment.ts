@@ -2,15 +2,15 @@
 
 import { join } from 'node:path';
 import type { Load } from '../generator.ts';
-import { LOOP_DELAY, loopDelayOf } from '../loop-delay-of.ts';
+import { LOOP_DELAY, readLoopDelay } from '../loop-delay-of.ts';
 import { createDataFolder, type Services, startServices } from '../services.ts';
 import type { Workbench } from '../workbench.ts';
 import type { Verification } from './bare-verification.ts';
 import { AUDIENCE, CLIENT_STATE, fillUsers, NODE, startIssuer } from './users.ts';
 
-const FEW = 1000;
+const DEFAULT_USERS = 1000;
 /** The number of users who send requests, spread across all users. */
-const ASKING = 500;
+const ACTIVE_USERS = 500;
 const CONNECTIONS = 16;
 
 interface ServerOptions {
@@ -42,13 +42,13 @@ interface TokenEnvironment {
 export async function openTokenEnvironment(bench: Workbench): Promise<TokenEnvironment> {
   const issuer = await startIssuer();
   bench.atEnd(issuer.close);
-  const assertionsOf = (users: number) => issuer.assertions(bench.count(ASKING), bench.count(users));
-  const assertions = assertionsOf(FEW);
+  const assertionsOf = (users: number) => issuer.assertions(bench.count(ACTIVE_USERS), bench.count(users));
+  const assertions = assertionsOf(DEFAULT_USERS);
   const parameters = ['--public-url', `http://${issuer.host}`, '--token-url', AUDIENCE, '--storage-node', NODE];
   let servers = 0;
   return {
     verification: (by, ms) => ({ by, assertions, audience: AUDIENCE, document: issuer.document, ms: bench.ms(ms) }),
-    serve: async ({ users = FEW, core, reportsDelay = false } = {}) => {
+    serve: async ({ users = DEFAULT_USERS, core, reportsDelay = false } = {}) => {
       servers += 1;
       const folder = join(bench.folder, `server-${servers}`);
       await createDataFolder(folder);
@@ -63,17 +63,17 @@ export async function openTokenEnvironment(bench: Workbench): Promise<TokenEnvir
         ...(reportsDelay ? { preload: LOOP_DELAY } : {}),
       });
       const url = services.url('tokenserver');
-      const own = users === FEW ? assertions : assertionsOf(users);
+      const own = users === DEFAULT_USERS ? assertions : assertionsOf(users);
       const ready = own.map((one) => ({
         headers: `authorization: BrowserID ${one}\r\nx-client-state: ${CLIENT_STATE}\r\n`,
       }));
-      const asked = { url, ready, method: 'GET', path: '/1.0/sync/1.5', signers: [] } as const;
+      const request = { url, ready, method: 'GET', path: '/1.0/sync/1.5', signers: [] } as const;
       return {
         url,
         services,
         sqliteFile: file,
-        load: ({ ms, rate }) => ({ ...asked, connections: CONNECTIONS, ms: bench.ms(ms), rate }),
-        loopDelay: async () => (await loopDelayOf(services.process('tokenserver'))).p99,
+        load: ({ ms, rate }) => ({ ...request, connections: CONNECTIONS, ms: bench.ms(ms), rate }),
+        loopDelay: async () => (await readLoopDelay(services.process('tokenserver'))).p99,
       };
     },
   };

@@ -3,8 +3,8 @@
  */
 
 import { availableParallelism } from 'node:os';
-import { alternate, type BenchResult, type BenchRow, median } from '../bench-row.ts';
-import { meterProcessors } from '../processor-time.ts';
+import { type BenchResult, type BenchRow, compareWithBaseline, median } from '../bench-row.ts';
+import { createCpuMeter } from '../processor-time.ts';
 import type { Workbench } from '../workbench.ts';
 import { expectOk, rateOfAll, startBareVerification, startGenerator } from '../workers.ts';
 import type { Verification } from './bare-verification.ts';
@@ -66,12 +66,12 @@ async function againstVerification(
   const generator = core === undefined ? bench.shared(startGenerator) : startGenerator(bench, CORES - 1);
   const verifiers = core === undefined ? bench.shared(startVerifiers) : [startBareVerification(bench, core)];
   const bare = () => rateOfAll(verifiers, environment.verification(by, bareMs));
-  await generator.ask(server.load({ ms: WARM_UP_MS }));
+  await generator.run(server.load({ ms: WARM_UP_MS }));
   await bare();
-  const meter = meterProcessors(server.services);
-  const load = async () => expectOk(await meter.during(() => generator.ask(server.load({ ms: LOAD_MS }))));
-  const figures = await alternate(bench, { rounds, bare, load });
-  return { ...figures, unit: 'tokens/s', processorMs: meter.perRequest() };
+  const meter = createCpuMeter(server.services);
+  const load = async () => expectOk(await meter.during(() => generator.run(server.load({ ms: LOAD_MS }))));
+  const result = await compareWithBaseline(bench, { rounds, bare, load });
+  return { ...result, unit: 'tokens/s', processorMs: meter.perRequest() };
 }
 
 /** Compares our verifier with `browserid-local-verify`, in one process each. */
@@ -81,15 +81,15 @@ export const verifyVsLibrary: BenchRow = {
   run: async (bench) => {
     const { verification } = await bench.shared(openTokenEnvironment);
     const verifier = startBareVerification(bench);
-    const by = async (who: Verification['by'], ms: number) => (await verifier.ask(verification(who, ms))).perSecond;
+    const by = async (who: Verification['by'], ms: number) => (await verifier.run(verification(who, ms))).perSecond;
     await by('us', SLICE_MS);
     await by('library', SLICE_MS);
-    const figures = await alternate(bench, {
+    const result = await compareWithBaseline(bench, {
       rounds: LIBRARY_ROUNDS,
       bare: () => by('library', LIBRARY_MS),
       load: () => by('us', LOAD_MS),
     });
-    return { ...figures, unit: 'assertions/s' };
+    return { ...result, unit: 'assertions/s' };
   },
 };
 
@@ -109,25 +109,25 @@ async function lagOf(bench: Workbench) {
   const server = await (await bench.shared(openTokenEnvironment)).serve({ reportsDelay: true });
   const generator = bench.shared(startGenerator);
   const prober = bench.shared(startProber);
-  const beat = async () => {
-    const asked = { url: server.url, method: 'GET', path: '/__lbheartbeat__', signers: [], connections: 2 } as const;
-    return (await prober.ask({ ...asked, ms: bench.ms(LAG_MS), rate: HEARTBEATS_PER_SECOND })).p99;
+  const probeHeartbeat = async () => {
+    const request = { url: server.url, method: 'GET', path: '/__lbheartbeat__', signers: [], connections: 2 } as const;
+    return (await prober.run({ ...request, ms: bench.ms(LAG_MS), rate: HEARTBEATS_PER_SECOND })).p99;
   };
-  await generator.ask(server.load({ ms: WARM_UP_MS }));
-  const perSecond = LAG_LOAD * expectOk(await generator.ask(server.load({ ms: WARM_UP_MS })));
-  const seen: { idle: number; loaded: number; loopDelay: number }[] = [];
+  await generator.run(server.load({ ms: WARM_UP_MS }));
+  const perSecond = LAG_LOAD * expectOk(await generator.run(server.load({ ms: WARM_UP_MS })));
+  const samples: { idle: number; loaded: number; loopDelay: number }[] = [];
   for (let round = 0; round < bench.rounds(LAG_ROUNDS); round += 1) {
-    const idle = await beat();
+    const idle = await probeHeartbeat();
     await server.loopDelay();
     const load = server.load({ ms: LAG_MS, rate: perSecond });
-    const [report, loaded] = await Promise.all([generator.ask(load), beat()]);
+    const [report, loaded] = await Promise.all([generator.run(load), probeHeartbeat()]);
     expectOk(report);
-    seen.push({ idle, loaded, loopDelay: await server.loopDelay() });
+    samples.push({ idle, loaded, loopDelay: await server.loopDelay() });
     bench.progress(`${loaded.toFixed(1)} ms, idle ${idle.toFixed(1)} ms`);
   }
   await server.services.process('tokenserver').end();
-  const middle = (name: 'idle' | 'loaded' | 'loopDelay') => median(seen.map((one) => one[name]));
-  return { perSecond, idle: middle('idle'), loaded: middle('loaded'), loopDelay: middle('loopDelay') };
+  const medianOf = (name: 'idle' | 'loaded' | 'loopDelay') => median(samples.map((one) => one[name]));
+  return { perSecond, idle: medianOf('idle'), loaded: medianOf('loaded'), loopDelay: medianOf('loopDelay') };
 }
 
 export const tokenGrowth: BenchRow = {
@@ -138,14 +138,14 @@ export const tokenGrowth: BenchRow = {
     const few = await bench.shared(serveFew);
     const many = await serve({ users: MANY });
     const generator = bench.shared(startGenerator);
-    const meter = meterProcessors(many.services);
-    const ask = ({ load }: TokenServer, ms: number) => generator.ask(load({ ms }));
-    for (const server of [few, many]) await ask(server, WARM_UP_MS);
-    const figures = await alternate(bench, {
+    const meter = createCpuMeter(many.services);
+    const runLoad = ({ load }: TokenServer, ms: number) => generator.run(load({ ms }));
+    for (const server of [few, many]) await runLoad(server, WARM_UP_MS);
+    const result = await compareWithBaseline(bench, {
       rounds: ROUNDS,
-      bare: async () => expectOk(await ask(few, LOAD_MS)),
-      load: async () => expectOk(await meter.during(() => ask(many, LOAD_MS))),
+      bare: async () => expectOk(await runLoad(few, LOAD_MS)),
+      load: async () => expectOk(await meter.during(() => runLoad(many, LOAD_MS))),
     });
-    return { ...figures, unit: 'tokens/s', processorMs: meter.perRequest() };
+    return { ...result, unit: 'tokens/s', processorMs: meter.perRequest() };
   },
 };

@@ -4,7 +4,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { publishedKey, supportDocument } from '../../app/browserid/support-document.ts';
-import { describedKey } from '../../app/browserid/verification-key.ts';
+import { serializedKeySchema } from '../../app/browserid/verification-key.ts';
 import { type AssertionKey, createAssertionKey, makeAssertion } from '../../app/loadtest/assertion-maker.ts';
 import { insertInBulk } from '../insert-in-bulk.ts';
 
@@ -25,8 +25,8 @@ export function fillUsers(options: {
 }): Promise<void> {
   const { users, host, ...others } = options;
   return insertInBulk({ ...others, count: users }, (number, insert) => {
-    const room = { available: 0, current_load: users, capacity: users, downed: 0, backoff: 0 };
-    if (number === 0) insert('nodes', { service: 1, node: NODE, ...room });
+    const nodeLoad = { available: 0, current_load: users, capacity: users, downed: 0, backoff: 0 };
+    if (number === 0) insert('nodes', { service: 1, node: NODE, ...nodeLoad });
     insert('users', {
       service: 1,
       nodeid: 1,
@@ -53,7 +53,7 @@ interface Issuer {
 export async function startIssuer(): Promise<Issuer> {
   const { privateKey, publicKey: key } = generateKeyPairSync('rsa', { modulusLength: 2048 });
   const document = supportDocument([publishedKey('bench', key)]);
-  const publicKey = describedKey.parse(document['public-key']);
+  const publicKey = serializedKeySchema.parse(document['public-key']);
   const issuerKey: AssertionKey = { algorithm: 'RS256', publicKey, privateKey };
   const server = createServer((_, response) =>
     response.writeHead(200, { 'content-type': 'application/json' }).end(JSON.stringify(document)),

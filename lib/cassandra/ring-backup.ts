@@ -105,7 +105,7 @@ export class RingBackup extends Construct {
         ],
       },
     });
-    acknowledge(role, findingsLeft(environment, { region, others }));
+    acknowledge(role, acceptedFindings(environment, { region, others }));
   }
 }
 
@@ -130,21 +130,21 @@ function snapshotStatements(
   keyArn: string,
 ): readonly PolicyStatement[] {
   const { region, others } = regions;
-  const reached = [region, ...others];
-  const { snapshots, volumes, keysElsewhere } = openResources(environment, regions);
-  const ofTheRing = { StringEquals: { [`aws:ResourceTag/${BACKUP_TAG}`]: backupTagValue(environment) } };
-  const ofTheAlias = { 'ForAnyValue:StringEquals': { 'kms:ResourceAliases': ringKeyAlias(environment) } };
+  const allRegions = [region, ...others];
+  const { snapshots, volumes, keysElsewhere } = wildcardResources(environment, regions);
+  const hasBackupTag = { StringEquals: { [`aws:ResourceTag/${BACKUP_TAG}`]: backupTagValue(environment) } };
+  const hasKeyAlias = { 'ForAnyValue:StringEquals': { 'kms:ResourceAliases': ringKeyAlias(environment) } };
   const forAws = { Bool: { 'kms:GrantIsForAWSResource': 'true' } };
-  const throughEc2 = { StringEquals: { 'kms:ViaService': reached.map(({ name }) => `ec2.${name}.amazonaws.com`) } };
+  const throughEc2 = { StringEquals: { 'kms:ViaService': allRegions.map(({ name }) => `ec2.${name}.amazonaws.com`) } };
   const reEncrypt = ['kms:GenerateDataKeyWithoutPlaintext', 'kms:ReEncryptFrom', 'kms:ReEncryptTo'];
   return [
     // These actions cannot be limited to resources.
     allowed(['ec2:DescribeSnapshots', 'ec2:DescribeTags', 'ec2:DescribeVolumes', 'tag:GetResources'], ['*']),
-    allowed(['ec2:CreateSnapshot'], volumes, ofTheRing),
+    allowed(['ec2:CreateSnapshot'], volumes, hasBackupTag),
     allowed(['ec2:CreateSnapshot', 'ec2:CopySnapshot', 'ec2:CreateTags', 'ec2:DeleteSnapshot'], snapshots),
     allowed(
       ['backup:DescribeBackupVault', 'backup:CopyIntoBackupVault'],
-      reached.map((one) => vaultArn(environment, one)),
+      allRegions.map((one) => vaultArn(environment, one)),
     ),
     // Recovery point ARNs are not known in advance.
     allowed(['backup:CopyFromBackupVault'], ['*']),
@@ -155,15 +155,15 @@ function snapshotStatements(
     ...(others.length === 0
       ? []
       : [
-          allowed(['kms:DescribeKey'], keysElsewhere, ofTheAlias),
-          allowed(['kms:CreateGrant'], keysElsewhere, { ...ofTheAlias, ...forAws }),
-          allowed(reEncrypt, keysElsewhere, { ...ofTheAlias, ...throughEc2 }),
+          allowed(['kms:DescribeKey'], keysElsewhere, hasKeyAlias),
+          allowed(['kms:CreateGrant'], keysElsewhere, { ...hasKeyAlias, ...forAws }),
+          allowed(reEncrypt, keysElsewhere, { ...hasKeyAlias, ...throughEc2 }),
         ]),
   ];
 }
 
 /** Wildcard ARNs for the resources whose IDs are not known in advance. */
-function openResources(environment: Environment, { region, others }: BackupRegions) {
+function wildcardResources(environment: Environment, { region, others }: BackupRegions) {
   return {
     volumes: [ec2Arn(environment, region, 'volume/*')],
     snapshots: [region, ...others].map(({ name }) => `arn:aws:ec2:${name}::snapshot/*`),
@@ -171,8 +171,8 @@ function openResources(environment: Environment, { region, others }: BackupRegio
   };
 }
 
-function findingsLeft(environment: Environment, regions: BackupRegions): Readonly<Record<string, string>> {
-  const { volumes, snapshots, keysElsewhere } = openResources(environment, regions);
+function acceptedFindings(environment: Environment, regions: BackupRegions): Readonly<Record<string, string>> {
+  const { volumes, snapshots, keysElsewhere } = wildcardResources(environment, regions);
   const reasons = (resources: readonly string[], reason: string) =>
     Object.fromEntries(resources.map((resource) => [`AwsSolutions-IAM5[Resource::${resource}]`, reason]));
   return {

@@ -7,7 +7,7 @@ import { allowed, type PolicyStatement } from '../machine/policy.ts';
 import { ec2Arn } from '../names.ts';
 
 /** Runs with the settings that the instance's user data wrote at first boot. */
-const CORRECT =
+const CORRECT_COMMAND =
   '/opt/picl-idp/node/bin/node --env-file=/etc/picl-idp/ring-node.env /opt/picl-idp/release/cassandra-node.js configuration correct';
 const TIMEOUT_SECONDS = 300;
 /**
@@ -48,7 +48,7 @@ export class RingConfiguration extends Construct {
           {
             action: 'aws:runShellScript',
             name: 'correct',
-            inputs: { timeoutSeconds: String(TIMEOUT_SECONDS), runCommand: [CORRECT] },
+            inputs: { timeoutSeconds: String(TIMEOUT_SECONDS), runCommand: [CORRECT_COMMAND] },
           },
         ],
       },

@@ -132,7 +132,7 @@ export class Cluster extends Construct {
       machinesMin: size.machinesMin,
       machinesMax: size.machinesMax,
       targetGroupArns: this.balancer.targetGroupArns,
-      updatePolicy: newMachinesFirst(),
+      updatePolicy: launchBeforeTerminating(),
     });
     group.defaultInstanceWarmup = WARM_UP_SECONDS;
     group.metricsCollection = [{ granularity: '1Minute', metrics: ['GroupInServiceInstances', 'GroupMinSize'] }];
@@ -157,7 +157,7 @@ export class Cluster extends Construct {
  * Terminates an old instance only after its replacement has passed the load balancer's health checks. The refresh
  * monitors no alarm: AWS will not start it while that alarm is firing, which would block both a fix and a rollback.
  */
-function newMachinesFirst(): CfnUpdatePolicy {
+function launchBeforeTerminating(): CfnUpdatePolicy {
   return {
     autoScalingInstanceRefresh: {
       strategy: 'Rolling',

@@ -45,7 +45,7 @@ export class Firewall extends Construct {
       name: this.aclName,
       scope: 'REGIONAL',
       defaultAction: { allow: {} },
-      visibilityConfig: visible(this.aclName),
+      visibilityConfig: metricsOnly(this.aclName),
       customResponseBodies: {
         busy: { contentType: 'APPLICATION_JSON', content: '{"code":429,"errno":114,"error":"Too Many Requests"}' },
       },
@@ -70,7 +70,7 @@ export class Firewall extends Construct {
               scopeDownStatement: noneOf([isHeartbeat(), ...generators]),
             },
           },
-          visibilityConfig: visible('requests-per-address'),
+          visibilityConfig: metricsOnly('requests-per-address'),
         },
         {
           name: 'known-attackers',
@@ -79,7 +79,7 @@ export class Firewall extends Construct {
           statement: {
             managedRuleGroupStatement: { vendorName: 'AWS', name: 'AWSManagedRulesAmazonIpReputationList' },
           },
-          visibilityConfig: visible('known-attackers'),
+          visibilityConfig: metricsOnly('known-attackers'),
         },
       ],
     });
@@ -155,7 +155,7 @@ function noneOf(statements: readonly CfnWebACL.StatementProperty[]): CfnWebACL.S
     : { andStatement: { statements: first === undefined ? others : [first, ...others] } };
 }
 
-function visible(metricName: string): CfnWebACL.VisibilityConfigProperty {
+function metricsOnly(metricName: string): CfnWebACL.VisibilityConfigProperty {
   // Sampled requests would expose query strings.
   return { cloudWatchMetricsEnabled: true, sampledRequestsEnabled: false, metricName };
 }

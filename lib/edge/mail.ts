@@ -80,7 +80,7 @@ export class Mail extends Construct {
 
   private addTopic({ account }: Environment, region: Region, configurationSetName: string): string {
     const topic = new CfnTopic(this, 'Bounces');
-    const believed = new CfnTopicPolicy(this, 'BouncesPolicy', {
+    const topicPolicy = new CfnTopicPolicy(this, 'BouncesPolicy', {
       topics: [topic.ref],
       policyDocument: policy([
         allowedTo({ Service: 'ses.amazonaws.com' }, ['sns:Publish'], [topic.ref], {
@@ -99,7 +99,7 @@ export class Mail extends Construct {
       },
     });
     // SES immediately publishes a test message, which fails unless the topic policy already exists.
-    destination.addResourceDependency(believed);
+    destination.addResourceDependency(topicPolicy);
     return topic.ref;
   }
 }

@@ -10,7 +10,7 @@ import { HTTPS_PORT } from '../ports.ts';
 
 const CHECK_SECONDS = 10;
 /** A region is marked unhealthy 30 seconds after it stops responding. */
-const CHECKS_FAILED = 3;
+const FAILURE_THRESHOLD = 3;
 
 export interface PublicNamesProps {
   readonly environment: Environment;
@@ -66,7 +66,7 @@ export function checkRegion(scope: Construct, id: string, { name: common, region
       enableSni: true,
       resourcePath: HEARTBEAT_PATH,
       requestInterval: everySeconds,
-      failureThreshold: CHECKS_FAILED,
+      failureThreshold: FAILURE_THRESHOLD,
     },
     healthCheckTags: [{ key: 'Name', value: name }],
   }).attrHealthCheckId;

@@ -2,8 +2,8 @@
 
 /** Image Builder's size limit for an inline component. */
 const DOCUMENT_CHARACTERS_MAX = 16_000;
-const DOWNLOAD_SECONDS_MAX = 300;
-const STEP_SECONDS_MAX = 3_600;
+const DOWNLOAD_TIMEOUT_SECONDS = 300;
+const STEP_TIMEOUT_SECONDS = 3_600;
 const DOWNLOAD_ATTEMPTS_MAX = 3;
 
 /** The path to which Image Builder downloads the release. */
@@ -28,14 +28,14 @@ export interface Step {
  * shell characters.
  */
 export function componentDocument({ name, script, variables, phase, takesRelease }: Step): string {
-  const text = `${exportsOf(variables)}${script}`;
+  const text = `${renderExports(variables)}${script}`;
   // Image Builder expands `{{ name }}` before the shell sees the command.
   if (text.includes('{{')) throw new RangeError(`step ${name} must not contain "{{"`);
   const run = {
     name: 'Run',
     action: 'ExecuteBash',
     onFailure: 'Abort',
-    timeoutSeconds: STEP_SECONDS_MAX,
+    timeoutSeconds: STEP_TIMEOUT_SECONDS,
     inputs: { commands: [text] },
   };
   const document = {
@@ -60,7 +60,7 @@ const DOWNLOAD = {
   action: 'S3Download',
   onFailure: 'Abort',
   maxAttempts: DOWNLOAD_ATTEMPTS_MAX,
-  timeoutSeconds: DOWNLOAD_SECONDS_MAX,
+  timeoutSeconds: DOWNLOAD_TIMEOUT_SECONDS,
   inputs: [
     {
       source: `{{ ${RELEASE_PARAMETERS.url} }}`,
@@ -71,7 +71,7 @@ const DOWNLOAD = {
   ],
 };
 
-function exportsOf(variables: Readonly<Record<string, string>>): string {
+function renderExports(variables: Readonly<Record<string, string>>): string {
   return Object.entries(variables)
     .map(([name, value]) => {
       if (!/^[\w.:/+=-]+$/.test(value)) throw new RangeError(`${name} must be a plain word, got ${value}`);

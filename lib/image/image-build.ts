@@ -18,7 +18,7 @@ import { ImageRecipe, type ImageRecipeProps } from './image-recipe.ts';
 import { imageParameterName, type MachineImage } from './machine-image.ts';
 
 /** The bake fails unless the new image boots and passes its check within this time. */
-const TEST_MINUTES_MAX = 60;
+const TEST_TIMEOUT_MINUTES = 60;
 /**
  * Enhanced metadata lists an image's packages through SSM Inventory. That conflicts with an account-wide inventory
  * association and makes the bake time out. This project does not use the list.
@@ -50,13 +50,13 @@ export class BakedImage extends Construct {
     super(scope, id);
     const { image } = props;
     const owner = environment.name;
-    const recipe = new ImageRecipe(this, 'Recipe', { ...props, owner, logSuffix: ownIdOf(Stack.of(this)) });
+    const recipe = new ImageRecipe(this, 'Recipe', { ...props, owner, logSuffix: stackUuid(Stack.of(this)) });
     const lifecycleRole = addLifecycle(this, owner, image);
     const baked = new CfnImage(this, 'Image', {
       imageRecipeArn: recipe.recipeArn,
       infrastructureConfigurationArn: recipe.infrastructureArn,
       distributionConfigurationArn: addDistribution(this, owner, image, imageParameterName(environment, image)),
-      imageTestsConfiguration: { imageTestsEnabled: true, timeoutMinutes: TEST_MINUTES_MAX },
+      imageTestsConfiguration: { imageTestsEnabled: true, timeoutMinutes: TEST_TIMEOUT_MINUTES },
       loggingConfiguration: { logGroupName: recipe.logGroupName },
       enhancedImageMetadataEnabled: COLLECTS_METADATA,
       tags: imageTags(owner, image),
@@ -88,7 +88,7 @@ export class ImagePipeline extends Construct {
       imageRecipeArn: recipe.recipeArn,
       infrastructureConfigurationArn: recipe.infrastructureArn,
       distributionConfigurationArn: addDistribution(this, owner, image),
-      imageTestsConfiguration: { imageTestsEnabled: true, timeoutMinutes: TEST_MINUTES_MAX },
+      imageTestsConfiguration: { imageTestsEnabled: true, timeoutMinutes: TEST_TIMEOUT_MINUTES },
       loggingConfiguration: { imageLogGroupName: recipe.logGroupName },
       enhancedImageMetadataEnabled: COLLECTS_METADATA,
       status: 'ENABLED',
@@ -99,7 +99,7 @@ export class ImagePipeline extends Construct {
 }
 
 /** Returns the stack's UUID, which distinguishes it from a deleted stack with the same name. */
-function ownIdOf({ stackId }: Stack): string {
+function stackUuid({ stackId }: Stack): string {
   return Fn.select(2, Fn.split('/', stackId));
 }
 

@@ -98,9 +98,9 @@ function stepsOf(kind: ImageKind): readonly Step[] {
   ];
 }
 
-function step(name: string, given: Partial<Step> = {}): Step {
+function step(name: string, overrides: Partial<Step> = {}): Step {
   const script = readFileSync(join(process.cwd(), 'lib/image/steps', `${name}.sh`), 'utf8');
-  return { name, script, variables: {}, phase: 'build', takesRelease: false, ...given };
+  return { name, script, variables: {}, phase: 'build', takesRelease: false, ...overrides };
 }
 
 function sha256(text: string): string {

@@ -62,12 +62,12 @@ export function ringImage(
 }
 
 function builtImage(environment: Environment, image: MachineImage): StartImage {
-  return ofSources(`resolve:ssm:${imageParameterName(environment, image)}`, image);
+  return withCurrentRelease(`resolve:ssm:${imageParameterName(environment, image)}`, image);
 }
 
 /** An image that is not baked yet will be baked from the current sources, so templates are written for them. */
 function recordedImage(baked: BakedAmi | undefined, { built, releases }: ImageSources): StartImage {
-  if (baked === undefined) return ofSources(NOT_BAKED_IMAGE_ID, built.service);
+  if (baked === undefined) return withCurrentRelease(NOT_BAKED_IMAGE_ID, built.service);
   const { id, record } = baked;
   const releaseId = releaseIn(record);
   const release = releases[releaseId];
@@ -75,6 +75,6 @@ function recordedImage(baked: BakedAmi | undefined, { built, releases }: ImageSo
   return { id, releaseId, release };
 }
 
-function ofSources(id: string, { release }: MachineImage): StartImage {
+function withCurrentRelease(id: string, { release }: MachineImage): StartImage {
   return { id, releaseId: release.contentHash.slice(0, RELEASE_ID_CHARACTERS), release: RELEASE_OF_SOURCES };
 }

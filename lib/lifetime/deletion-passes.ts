@@ -18,7 +18,7 @@ const MINUTES_AN_HOUR = 60;
  * Allows for the longest chain of slow deletions, plus retries. A stack that survives this window remains until the
  * next night.
  */
-const HOURS = 6;
+const WINDOW_HOURS = 6;
 /** The retry interval for a stack that is still in use or still being deleted. */
 const MINUTES_BETWEEN_PASSES = 20;
 /**
@@ -35,7 +35,7 @@ const LEVELS_MAX = MINUTES_BETWEEN_PASSES / MINUTES_BETWEEN_LEVELS - 1;
  */
 export function deletionPasses(stacks: readonly DeletableStack[], deletedAtHour: number): readonly DeletionPass[] {
   const levels = levelsOf(stacks);
-  const hours = Array.from({ length: HOURS }, (_, pass) => (deletedAtHour + pass) % HOURS_A_DAY).join(',');
+  const hours = Array.from({ length: WINDOW_HOURS }, (_, pass) => (deletedAtHour + pass) % HOURS_A_DAY).join(',');
   return stacks.map(({ name }) => {
     const level = levels.get(name) ?? 0;
     if (level > LEVELS_MAX)
@@ -50,13 +50,13 @@ export function deletionPasses(stacks: readonly DeletableStack[], deletedAtHour:
 
 /** Returns the length of each stack's longest chain of dependents. */
 function levelsOf(stacks: readonly DeletableStack[]): ReadonlyMap<string, number> {
-  const neededBy = new Map(stacks.map(({ name }) => [name, stacks.filter(({ needs }) => needs.includes(name))]));
+  const dependents = new Map(stacks.map(({ name }) => [name, stacks.filter(({ needs }) => needs.includes(name))]));
   const levels = new Map<string, number>();
   const levelOf = (name: string, above: readonly string[]): number => {
     const known = levels.get(name);
     if (known !== undefined) return known;
     if (above.includes(name)) throw new RangeError(`stacks have a dependency cycle: ${[...above, name].join(' > ')}`);
-    const level = Math.max(0, ...(neededBy.get(name) ?? []).map((one) => levelOf(one.name, [...above, name]) + 1));
+    const level = Math.max(0, ...(dependents.get(name) ?? []).map((one) => levelOf(one.name, [...above, name]) + 1));
     levels.set(name, level);
     return level;
   };

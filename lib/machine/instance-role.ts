@@ -6,7 +6,7 @@ import { acknowledge } from '../acknowledge.ts';
 import { allowed, assumedBy, type PolicyStatement, policy } from './policy.ts';
 
 /** The SSM agent's permissions. Session Manager needs no inbound port, SSH key or public address. */
-const OPERATED_BY_SESSION_MANAGER: readonly PolicyStatement[] = [
+const SESSION_MANAGER_STATEMENTS: readonly PolicyStatement[] = [
   allowed(
     [
       'ssm:UpdateInstanceInformation',
@@ -34,7 +34,7 @@ export class InstanceRole extends Construct {
 
   constructor(scope: Construct, id: string, { name, statements, sessions }: InstanceRoleProps) {
     super(scope, id);
-    const all = [...statements, ...(sessions ? OPERATED_BY_SESSION_MANAGER : [])];
+    const all = [...statements, ...(sessions ? SESSION_MANAGER_STATEMENTS : [])];
     const role = new CfnRole(this, 'Role', {
       description: name,
       assumeRolePolicyDocument: assumedBy('ec2.amazonaws.com'),

@@ -52,10 +52,10 @@ export function createLaunchTemplate(scope: Construct, id: string, props: Launch
   const { role } = props.userData;
   const regionName = Stack.of(scope).region;
   const { units } = image.release;
-  const ofRole = selectFiles(props.userData, image.release);
-  const ofAgent = selectEach(logAgentFiles({ environment, regionName, role, units }), image.release);
-  const files = [...ofRole.selected, ...ofAgent.selected];
-  const refusals = [...ofRole.refusals, ...ofAgent.refusals];
+  const roleFiles = selectFiles(props.userData, image.release);
+  const agentFiles = selectEach(logAgentFiles({ environment, regionName, role, units }), image.release);
+  const files = [...roleFiles.selected, ...agentFiles.selected];
+  const refusals = [...roleFiles.refusals, ...agentFiles.refusals];
   const template = new CfnLaunchTemplate(scope, id, {
     launchTemplateData: {
       imageId: image.id,

@@ -11,7 +11,7 @@ import { checkedSettings, type SettingsFile } from './user-data.ts';
 
 const AGENT = 'log-agent';
 
-interface SendingMachine {
+interface LogAgentOptions {
   readonly environment: Environment;
   readonly regionName: string;
   readonly role: MachineRole;
@@ -20,7 +20,7 @@ interface SendingMachine {
 }
 
 /** Returns the agent's settings file, or nothing if the release has no agent or the environment has no log routers. */
-export function logAgentFiles({ environment, regionName, role, units }: SendingMachine): readonly SettingsFile[] {
+export function logAgentFiles({ environment, regionName, role, units }: LogAgentOptions): readonly SettingsFile[] {
   if (!hasRouters(environment) || !hasLogAgent(units)) return [];
   const settings = checkedSettings(readLogAgentConfig, {
     LOG_AGENT_ROLE: role,

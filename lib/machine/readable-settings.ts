@@ -30,7 +30,7 @@ const SCHEMAS: Readonly<Record<string, z.ZodObject>> = {
 };
 
 const SETTINGS: RecordedRelease['settings'] = Object.fromEntries(
-  Object.entries(SCHEMAS).map(([file, schema]) => [file, settingsOf(schema)]),
+  Object.entries(SCHEMAS).map(([file, schema]) => [file, describeSettings(schema)]),
 );
 
 /** The service units in `app/units`. */
@@ -47,7 +47,7 @@ const MIGRATIONS = readdirSync(join(process.cwd(), 'app/storage/cassandra/migrat
 export const RELEASE_OF_SOURCES: RecordedRelease = { units: UNITS, migrations: MIGRATIONS, settings: SETTINGS };
 
 /** Classifies each setting as required, optional or defaulted by parsing `undefined`. */
-function settingsOf(schema: z.ZodObject): KnownSettings {
+function describeSettings(schema: z.ZodObject): KnownSettings {
   return Object.fromEntries(
     Object.entries(schema.shape).map(([name, setting]) => {
       const { success, data } = (setting as z.ZodType).safeParse(undefined);

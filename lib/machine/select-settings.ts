@@ -48,28 +48,28 @@ function selectSettings(
   { name, settings, forOlderReleases = {}, onlyWhereKnown = [] }: SettingsFile,
   release: RecordedRelease,
 ): Selection<Settings> {
-  const today = RELEASE_OF_SOURCES.settings[name];
+  const current = RELEASE_OF_SOURCES.settings[name];
   // The file is for a third-party program, whose settings are not recorded.
-  if (today === undefined) return { selected: settings, refusals: [] };
+  if (current === undefined) return { selected: settings, refusals: [] };
   const known = release.settings[name];
   if (known === undefined) return { selected: {}, refusals: [`no program in the release reads ${name}.env`] };
-  const [defaults, knownDefaults] = [defaultsOf(today), defaultsOf(known)];
+  const [defaults, knownDefaults] = [defaultsOf(current), defaultsOf(known)];
   const isRequired = (setting: string) => known[setting] === 'required';
-  const meant = new Map([
+  const desired = new Map([
     ...Object.entries(forOlderReleases).filter(([setting]) => isRequired(setting)),
     ...Object.entries({ ...defaults, ...settings }).filter(
       ([setting]) => setting in known || !onlyWhereKnown.includes(setting),
     ),
   ]);
-  const inOrder = [...new Set([today, known, settings].flatMap(Object.keys))];
+  const inOrder = [...new Set([current, known, settings].flatMap(Object.keys))];
   const selected = inOrder.flatMap((setting) => {
-    const value = meant.get(setting);
+    const value = desired.get(setting);
     return value === undefined || !(setting in known) || knownDefaults[setting] === value ? [] : [[setting, value]];
   });
   const unknown = inOrder.filter(
-    (setting) => !(setting in known) && meant.has(setting) && meant.get(setting) !== defaults[setting],
+    (setting) => !(setting in known) && desired.has(setting) && desired.get(setting) !== defaults[setting],
   );
-  const missing = inOrder.filter((setting) => isRequired(setting) && !meant.has(setting));
+  const missing = inOrder.filter((setting) => isRequired(setting) && !desired.has(setting));
   return {
     selected: Object.fromEntries(selected),
     refusals: [

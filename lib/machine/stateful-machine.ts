@@ -93,7 +93,7 @@ export class StatefulMachine extends Construct {
     group.node.addDependency(role, ...retained, ...(props.after ?? []));
     this.groupName = group.ref;
     this.volumeId = volume.ref;
-    acknowledge(this, findingsLeft(props));
+    acknowledge(this, acceptedFindings(props));
   }
 
   /** The public IP address. @throws RangeError unless the `elasticAddress` prop was set. */
@@ -200,8 +200,13 @@ function attachSettings(props: StatefulMachineProps): Settings {
 function attachStatements(props: StatefulMachineProps, elasticAddress: CfnEIP | undefined) {
   const { environment, region, keyArn } = props;
   // Match by tag, because a lost volume can be replaced outside CloudFormation.
-  const own = { StringEquals: { [`aws:ResourceTag/${VOLUME_TAG}`]: statefulName(props) } };
-  const ofVolume = attachesToItself(props, 'ec2:AttachVolume', ec2Arn(environment, region, 'volume/*'), own);
+  const hasVolumeTag = { StringEquals: { [`aws:ResourceTag/${VOLUME_TAG}`]: statefulName(props) } };
+  const volumeStatements = attachesToItself(
+    props,
+    'ec2:AttachVolume',
+    ec2Arn(environment, region, 'volume/*'),
+    hasVolumeTag,
+  );
   const throughEc2 = {
     // The grant lets EC2 decrypt the attached volume. The instance itself cannot use the key.
     Bool: { 'kms:GrantIsForAWSResource': 'true' },
@@ -210,13 +215,13 @@ function attachStatements(props: StatefulMachineProps, elasticAddress: CfnEIP | 
   return [
     // EC2 cannot limit these describe actions to resources.
     allowed(['ec2:DescribeVolumes', ...(elasticAddress === undefined ? [] : ['ec2:DescribeAddresses'])], ['*']),
-    ...ofVolume,
+    ...volumeStatements,
     ...(keyArn === undefined ? [] : [allowed(['kms:CreateGrant'], [keyArn], throughEc2)]),
-    ...(elasticAddress === undefined ? [] : takesAddress(props, elasticAddress)),
+    ...(elasticAddress === undefined ? [] : elasticIpStatements(props, elasticAddress)),
   ];
 }
 
-function takesAddress(props: StatefulMachineProps, { attrAllocationId }: CfnEIP): readonly PolicyStatement[] {
+function elasticIpStatements(props: StatefulMachineProps, { attrAllocationId }: CfnEIP): readonly PolicyStatement[] {
   const { environment, region } = props;
   const address = ec2Arn(environment, region, `elastic-ip/${attrAllocationId}`);
   return [
@@ -233,15 +238,19 @@ export function attachesToItself(
   resourceArn: string,
   condition?: Condition,
 ): readonly PolicyStatement[] {
-  const itself = { StringEquals: { [`aws:ResourceTag/${MACHINE_TAG}`]: `${environment.name}/${name}` } };
+  const hasInstanceTag = { StringEquals: { [`aws:ResourceTag/${MACHINE_TAG}`]: `${environment.name}/${name}` } };
   return [
     allowed([action], [resourceArn], condition),
-    allowed([action], [ec2Arn(environment, region, 'instance/*')], itself),
+    allowed([action], [ec2Arn(environment, region, 'instance/*')], hasInstanceTag),
   ];
 }
 
-function findingsLeft({ environment, region, elasticAddress }: StatefulMachineProps): Readonly<Record<string, string>> {
-  const ofInterfaces = `AwsSolutions-IAM5[Resource::${ec2Arn(environment, region, 'network-interface/*')}]`;
+function acceptedFindings({
+  environment,
+  region,
+  elasticAddress,
+}: StatefulMachineProps): Readonly<Record<string, string>> {
+  const interfaceFinding = `AwsSolutions-IAM5[Resource::${ec2Arn(environment, region, 'network-interface/*')}]`;
   return {
     'CloudFormation-Validate::W3010': 'A volume cannot change zones, so its zone is fixed in the configuration.',
     'AwsSolutions-AS3': 'Alarms report a missing instance. A routine replacement needs no notification.',
@@ -252,7 +261,7 @@ function findingsLeft({ environment, region, elasticAddress }: StatefulMachinePr
       'A lost volume can be replaced outside CloudFormation, so a condition matches its tag.',
     ...(elasticAddress === true
       ? {
-          [ofInterfaces]:
+          [interfaceFinding]:
             'The ID of the primary interface is unknown before launch. Access is limited to one Elastic IP.',
         }
       : {}),

@@ -23,7 +23,7 @@ export interface UserDataOptions {
 }
 
 /** User data options for a specific image and region. */
-interface PlacedUserData extends UserDataOptions {
+interface ResolvedUserDataOptions extends UserDataOptions {
   /** The systemd units in the image's release. No other unit is started. */
   readonly units: readonly string[];
   /** Extra units to start without blocking the role's unit. @default - none */
@@ -41,7 +41,7 @@ const LIST_VALUE = /^\[[ -&(-[\]-~]*\]$/;
  * Returns the script that an instance runs at first boot.
  * @throws RangeError if a setting's value cannot be written safely to a settings file.
  */
-export function userData({ role, files, units, beside = [], regionName }: PlacedUserData): string {
+export function userData({ role, files, units, beside = [], regionName }: ResolvedUserDataOptions): string {
   const lines = files.flatMap(({ name, settings }) => [
     `cat > /etc/picl-idp/${name}.env <<'END'`,
     ...(name === role ? [settingLine('AWS_REGION', regionName)] : []),
@@ -59,7 +59,7 @@ function startLine(unit: string, units: readonly string[]): string {
 }
 
 /** Encodes user data for a launch template. The template lists the lines separately, so that diffs are readable. */
-export function encodedUserData(options: PlacedUserData): string {
+export function encodedUserData(options: ResolvedUserDataOptions): string {
   // `Fn.join` would merge the literals back into one string.
   return Fn.base64(Token.asString({ 'Fn::Join': ['\n', userData(options).split('\n')] }));
 }

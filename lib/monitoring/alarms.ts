@@ -20,7 +20,7 @@ export interface AlarmProps {
   readonly article: string;
   /** The zone, node or role, if several alarms share a title. */
   readonly which?: string;
-  readonly metric: Metric | Computed;
+  readonly metric: Metric | MetricMath;
   readonly when: 'above' | 'below';
   readonly threshold: number;
   /** The number of consecutive breaching periods after which the alarm fires. */
@@ -34,7 +34,7 @@ export interface AlarmProps {
 }
 
 /** A metric math expression and its input metrics. */
-interface Computed {
+interface MetricMath {
   readonly expression: string;
   readonly label: string;
   readonly of: Readonly<Record<string, Metric>>;
@@ -79,12 +79,12 @@ export class Alarms extends Construct {
       treatMissingData: missing,
       alarmActions: [topicArn],
       okActions: [topicArn],
-      ...('expression' in metric ? computed(metric, periodSeconds) : plain(metric, periodSeconds)),
+      ...('expression' in metric ? metricMathProps(metric, periodSeconds) : singleMetricProps(metric, periodSeconds)),
     });
   }
 }
 
-function plain({ namespace, name, statistic, dimensions }: Metric, period: number) {
+function singleMetricProps({ namespace, name, statistic, dimensions }: Metric, period: number) {
   return {
     namespace,
     metricName: name,
@@ -94,7 +94,7 @@ function plain({ namespace, name, statistic, dimensions }: Metric, period: numbe
   };
 }
 
-function computed({ expression, label, of }: Computed, period: number) {
+function metricMathProps({ expression, label, of }: MetricMath, period: number) {
   return {
     metrics: [
       { id: 'value', expression, label, returnData: true },

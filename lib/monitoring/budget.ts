@@ -8,7 +8,7 @@ const PERCENT_SPENT = 80;
 const PERCENT_FORECAST = 100;
 const SUFFIX_CHARACTERS = 6;
 /** The budget is named after its runbook entry, because AWS's email shows the name but cannot include a link. */
-const ARTICLE = 'The budget is nearly spent';
+const RUNBOOK_TITLE = 'The budget is nearly spent';
 
 export interface BudgetProps {
   readonly environmentName: string;
@@ -29,7 +29,7 @@ export class Budget extends Construct {
     });
     new CfnBudget(this, 'Budget', {
       budget: {
-        budgetName: `${environmentName} / ${ARTICLE} / ${nameSuffix}`,
+        budgetName: `${environmentName} / ${RUNBOOK_TITLE} / ${nameSuffix}`,
         budgetType: 'COST',
         timeUnit: 'MONTHLY',
         budgetLimit: { amount: dollarsAMonth, unit: 'USD' },

@@ -10,7 +10,7 @@ const COMPLAINT_RATE_MAX = 0.001;
 const FIVE_MINUTES_SECONDS = 300;
 const BLOCKED_MAX = 5000;
 /** Redeliveries per five minutes. A single failing event causes twice this number. */
-const COME_BACK_MAX = 10;
+const REDELIVERIES_MAX = 10;
 
 /** Alarms for bounces and complaints, and for bounce notices that no dbwriter processes. */
 export function addMailAlarms(
@@ -65,7 +65,7 @@ export function addEventAlarms(
       },
     },
     when: 'above',
-    threshold: COME_BACK_MAX,
+    threshold: REDELIVERIES_MAX,
     periods: 3,
     periodSeconds: FIVE_MINUTES_SECONDS,
   });

@@ -24,7 +24,7 @@ const SEARCH_WAIT_SECONDS_MAX = 600;
 /** The archive is written once an hour. */
 const ARCHIVE_WAIT_SECONDS_MAX = 3 * HOUR_SECONDS;
 
-interface FigureAlarmsOptions {
+interface LogMetricAlarmsOptions {
   readonly environment: Environment;
   /** The region of the alarms. */
   readonly region: Region;
@@ -33,17 +33,18 @@ interface FigureAlarmsOptions {
 }
 
 /** Adds alarms on log-based metrics and router metrics. Adds none if the image has no log router to publish them. */
-export function addFigureAlarms(alarms: Alarms, options: FigureAlarmsOptions): void {
+export function addFigureAlarms(alarms: Alarms, options: LogMetricAlarmsOptions): void {
   const { environment, region, images, routers } = options;
   if (!routers.areAtWork) return;
   const namespace = metricsNamespace(environment);
   const witness = isPrimary(environment, region) ? witnessRegion(environment) : undefined;
-  const isHeard = (ringNode: Region['ringNodes'][number]) =>
+  const sendsLogs = (ringNode: Region['ringNodes'][number]) =>
     hasLogAgent(ringImage(images, { environment, ringNode }).release.units);
   // The witness sends its logs to the primary region, so its metrics are published there.
-  const ofWitness = witness?.ringNodes.filter(isHeard) ?? [];
-  for (const { name } of [...region.ringNodes.filter(isHeard), ...ofWitness]) addNodeAlarms(alarms, namespace, name);
-  for (const { name } of ofWitness) addWitnessAlarm(alarms, namespace, name);
+  const witnessNodes = witness?.ringNodes.filter(sendsLogs) ?? [];
+  for (const { name } of [...region.ringNodes.filter(sendsLogs), ...witnessNodes])
+    addNodeAlarms(alarms, namespace, name);
+  for (const { name } of witnessNodes) addWitnessAlarm(alarms, namespace, name);
   for (const index of routers.groupNames.keys()) {
     addQueueAlarms(alarms, { namespace, router: `log-router-${index + 1}`, hasArchive: environment.keepsData });
   }
@@ -51,9 +52,9 @@ export function addFigureAlarms(alarms: Alarms, options: FigureAlarmsOptions): v
 }
 
 function addNodeAlarms(alarms: Alarms, namespace: string, name: string): void {
-  const metric = (what: string, statistic: string) => ({
+  const metric = (metricName: string, statistic: string) => ({
     namespace,
-    name: what,
+    name: metricName,
     statistic,
     dimensions: { Node: name },
   });
@@ -120,13 +121,13 @@ function addQueueAlarms(alarms: Alarms, { namespace, router, hasArchive }: Queue
     statistic: 'Minimum',
     dimensions: { Router: router, Reader: reader },
   });
-  const lasting = { when: 'above', periods: 3, periodSeconds: FIVE_MINUTES_SECONDS } as const;
+  const sustained = { when: 'above', periods: 3, periodSeconds: FIVE_MINUTES_SECONDS } as const;
   alarms.add(`${id}Waits`, {
     article: 'Log delivery is delayed',
     which: router,
     metric: waiting('search'),
     threshold: SEARCH_WAIT_SECONDS_MAX,
-    ...lasting,
+    ...sustained,
     // Routers publish this every minute. If it is missing, the other alarms in this file have no data either. A deploy
     // replaces a router before this fires.
     missing: 'breaching',
@@ -137,7 +138,7 @@ function addQueueAlarms(alarms: Alarms, { namespace, router, hasArchive }: Queue
       which: `${router}, archive`,
       metric: waiting('archive'),
       threshold: ARCHIVE_WAIT_SECONDS_MAX,
-      ...lasting,
+      ...sustained,
     });
   }
   alarms.add(`${id}Refused`, {

@@ -31,18 +31,18 @@ export function addRegionAlarms(
   { environment, region, ownCheckId }: RegionAlarmsOptions,
 ): void {
   if (region.name !== ROUTE_53_METRICS_REGION) return;
-  for (const asked of servingRegions(environment)) {
+  for (const monitored of servingRegions(environment)) {
     const checkId =
-      asked.name === region.name && ownCheckId !== undefined
+      monitored.name === region.name && ownCheckId !== undefined
         ? ownCheckId
-        : checkRegion(scope, `CheckOf${asked.name}`, {
+        : checkRegion(scope, `CheckOf${monitored.name}`, {
             name: environment.accountsName,
-            region: asked,
+            region: monitored,
             everySeconds: CHECK_SECONDS,
           });
-    alarms.add(`Silent${asked.name}`, {
+    alarms.add(`Silent${monitored.name}`, {
       article: 'Region health check is failing',
-      which: asked.name,
+      which: monitored.name,
       metric: {
         namespace: 'AWS/Route53',
         name: 'HealthCheckStatus',

@@ -27,9 +27,9 @@ interface ClusterAlarmsOptions {
 
 /** Adds alarms on a cluster's responses, load balancer, instances and certificate. */
 export function addClusterAlarms(alarms: Alarms, cluster: Cluster, options: ClusterAlarmsOptions): void {
-  addAnswerAlarms(alarms, cluster);
+  addResponseAlarms(alarms, cluster);
   addZoneAlarms(alarms, cluster, options);
-  addMachineAlarms(alarms, cluster, options.size);
+  addCapacityAlarms(alarms, cluster, options.size);
   const { role } = cluster.plan;
   addCertificateAlarm(alarms, `${idOf(cluster)}CertificateOld`, {
     which: role,
@@ -61,23 +61,23 @@ export function addCertificateAlarm(
   });
 }
 
-function addAnswerAlarms(alarms: Alarms, cluster: Cluster): void {
+function addResponseAlarms(alarms: Alarms, cluster: Cluster): void {
   const name = nameOf(cluster);
   const { role } = cluster.plan;
-  const metric = (what: string, statistic: string) => balancerMetric(cluster, what, statistic);
+  const metric = (metricName: string, statistic: string) => balancerMetric(cluster, metricName, statistic);
   // Exclude Route 53 health checks, which use a separate target group. In a quiet region they outnumber client
   // requests.
-  const ofClients = (what: string) =>
-    balancerMetric(cluster, what, 'Sum', { TargetGroup: cluster.balancer.targetGroupFullName });
+  const clientMetric = (metricName: string) =>
+    balancerMetric(cluster, metricName, 'Sum', { TargetGroup: cluster.balancer.targetGroupFullName });
   alarms.add(`${idOf(cluster)}Fail`, {
     article: `${name} 5xx rate is high`,
     metric: {
       expression: '100 * (FILL(target, 0) + FILL(balancer, 0)) / requests',
       label: '5xx responses (%)',
       of: {
-        target: ofClients('HTTPCode_Target_5XX_Count'),
+        target: clientMetric('HTTPCode_Target_5XX_Count'),
         balancer: metric('HTTPCode_ELB_5XX_Count', 'Sum'),
-        requests: ofClients('RequestCount'),
+        requests: clientMetric('RequestCount'),
       },
     },
     when: 'above',
@@ -121,12 +121,12 @@ function addZoneAlarms(alarms: Alarms, cluster: Cluster, { zones, size }: Cluste
   }
 }
 
-function addMachineAlarms(alarms: Alarms, cluster: Cluster, { machinesMax }: ClusterSize): void {
+function addCapacityAlarms(alarms: Alarms, cluster: Cluster, { machinesMax }: ClusterSize): void {
   const { role, scalesWithLoad } = cluster.plan;
   const dimensions = { AutoScalingGroupName: cluster.groupName };
-  const group = (what: string): Metric => ({
+  const group = (metricName: string): Metric => ({
     namespace: 'AWS/AutoScaling',
-    name: what,
+    name: metricName,
     statistic: 'Minimum',
     dimensions,
   });

@@ -59,10 +59,10 @@ export interface PeerRoutesProps {
 export class PeerRoutes extends Construct {
   constructor(scope: Construct, id: string, { here, there, connectionId }: PeerRoutesProps) {
     super(scope, id);
-    for (const [from, to] of spokenTo(here, there)) {
-      const way = new Construct(this, `${from}To${to}`);
+    for (const [from, to] of routedPairs(here, there)) {
+      const routeScope = new Construct(this, `${from}To${to}`);
       for (const { suffix, routeTableId } of here.network.routeTablesOf(from)) {
-        new CfnRoute(way, `Route${suffix}`, {
+        new CfnRoute(routeScope, `Route${suffix}`, {
           routeTableId,
           destinationCidrBlock: kindCidr(there.region, to),
           vpcPeeringConnectionId: connectionId,
@@ -73,13 +73,13 @@ export class PeerRoutes extends Construct {
 }
 
 /** Returns the [local, remote] subnet kinds that need a route, for outgoing requests and for return traffic. */
-function spokenTo(here: Side, there: Side): (readonly [SubnetKind, SubnetKind])[] {
+function routedPairs(here: Side, there: Side): (readonly [SubnetKind, SubnetKind])[] {
   return PAIRS.flatMap(([client, server]): (readonly [SubnetKind, SubnetKind])[] => {
     if (client === server)
       return here.network.hasSubnets(client) && there.network.hasSubnets(client) ? [[client, server]] : [];
-    const calls = isServedBy(here, there, client, server) ? [[client, server] as const] : [];
-    const answers = isServedBy(there, here, client, server) ? [[server, client] as const] : [];
-    return [...calls, ...answers];
+    const outgoing = isServedBy(here, there, client, server) ? [[client, server] as const] : [];
+    const returning = isServedBy(there, here, client, server) ? [[server, client] as const] : [];
+    return [...outgoing, ...returning];
   });
 }
 

@@ -27,12 +27,12 @@ export class PoolReservations extends Construct {
         "The CDK's list of resource types is outdated for some regions. CloudFormation's schemas have this type in all of them.",
     });
     for (const kind of WITH_BALANCERS.filter((one) => network.hasSubnets(one))) {
-      const ofKind = new Construct(this, kind);
+      const kindScope = new Construct(this, kind);
       for (const zone of region.zones) {
         const subnetId = network.subnetId(kind, zone);
         const subnet = subnetCidr(region.cidr, { kind, slot: zone.slot });
         const reserve = (what: string, cidr: string) =>
-          new CfnSubnetCidrReservation(ofKind, `${what}OfSlot${zone.slot}`, {
+          new CfnSubnetCidrReservation(kindScope, `${what}OfSlot${zone.slot}`, {
             subnetId,
             cidr,
             reservationType: 'explicit',

@@ -4,7 +4,7 @@ import { CfnRecordSet } from 'aws-cdk-lib/aws-route53';
 import type { Construct } from 'constructs';
 
 /** Record TTLs. */
-const SECONDS = {
+const TTL_SECONDS = {
   /** For names whose target may change with a deploy. */
   aWhile: '60',
   /** For names whose target never changes. */
@@ -21,7 +21,7 @@ interface AddressRecordOptions extends RecordOptions {
   /** IP addresses for an A record, or a domain name for a CNAME. */
   readonly to: { readonly addresses: readonly string[] } | { readonly name: string };
   /** How long the target stays the same, which determines the TTL. */
-  readonly holdsFor: keyof typeof SECONDS;
+  readonly holdsFor: keyof typeof TTL_SECONDS;
 }
 
 /** Adds an A or CNAME record. */
@@ -33,7 +33,7 @@ export function addRecord(
   new CfnRecordSet(scope, id, {
     hostedZoneId,
     name,
-    ttl: SECONDS[holdsFor],
+    ttl: TTL_SECONDS[holdsFor],
     ...('addresses' in to
       ? { type: 'A', resourceRecords: [...to.addresses] }
       : { type: 'CNAME', resourceRecords: [to.name] }),

@@ -19,7 +19,7 @@ import { acknowledge } from '../acknowledge.ts';
 import { internalZoneName } from '../names.ts';
 import { type Reach, subnetKinds } from './subnets.ts';
 
-const EVERYWHERE = '0.0.0.0/0';
+const ANY_IPV4 = '0.0.0.0/0';
 
 interface NatGateway {
   readonly slot: number;
@@ -173,7 +173,7 @@ export class RegionNetwork extends Construct {
     for (const { kind, suffix, routeTableId } of this.routeTablesOfAll(kinds)) {
       const route = new CfnRoute(this.node.findChild(kind), `Internet${suffix}`, {
         routeTableId,
-        destinationCidrBlock: EVERYWHERE,
+        destinationCidrBlock: ANY_IPV4,
         gatewayId: gateway.attrInternetGatewayId,
       });
       route.addResourceDependency(attachment);
@@ -214,7 +214,7 @@ export class RegionNetwork extends Construct {
       const gateway = gateways.find(({ zone }) => served.includes(zone)) ?? gateways[0];
       new CfnRoute(this.node.findChild(kind), `Nat${suffix}`, {
         routeTableId,
-        destinationCidrBlock: EVERYWHERE,
+        destinationCidrBlock: ANY_IPV4,
         ...(gateway === undefined ? {} : { natGatewayId: gateway.gatewayId }),
       });
     }

@@ -11,7 +11,7 @@ export type Peer = SecurityGroup | { readonly cidr: string } | { readonly prefix
 export const INTERNET: Peer = { cidr: '0.0.0.0/0' };
 
 /** A group without egress rules allows all outbound traffic. This rule prevents that and matches no packet. */
-const NOTHING_OUT = {
+const NO_EGRESS_RULE = {
   ipProtocol: 'icmp',
   fromPort: 252,
   toPort: 86,
@@ -37,7 +37,7 @@ export class SecurityGroup extends Construct {
     const group = new CfnSecurityGroup(this, 'Group', {
       vpcId,
       groupDescription: name,
-      securityGroupEgress: [NOTHING_OUT],
+      securityGroupEgress: [NO_EGRESS_RULE],
       tags: [{ key: 'Name', value: name }],
     });
     this.groupId = group.attrGroupId;

@@ -7,7 +7,7 @@ import type { Environment, Region } from '../../regions/schema.ts';
 /** `internet`: a public subnet. `nat`: outbound access only. `none`: an isolated subnet. */
 export type Reach = 'internet' | 'nat' | 'none';
 
-const REACHES: Readonly<Record<SubnetKind, Reach>> = {
+const INTERNET_ACCESS: Readonly<Record<SubnetKind, Reach>> = {
   public: 'internet',
   webhead: 'nat',
   keysigner: 'none',
@@ -39,7 +39,7 @@ export function subnetKinds(environment: Environment, region: Region): ReadonlyM
     ...('oneMachine' in environment.shape ? (['box'] as const) : kindsOfTwoRegions(environment, region)),
     ...(environment.images === 'built' ? (['imageBuilder'] as const) : []),
   ];
-  return new Map(kinds.map((kind) => [kind, REACHES[kind]]));
+  return new Map(kinds.map((kind) => [kind, INTERNET_ACCESS[kind]]));
 }
 
 /** The witness region has only a Cassandra node and its endpoints. */

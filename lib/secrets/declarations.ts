@@ -35,7 +35,7 @@ export interface SecretDeclaration extends Declaration {
   readonly replicaRegions: readonly string[];
 }
 
-const OF_SERVICES: readonly Declaration[] = [
+const SERVICE_SECRETS: readonly Declaration[] = [
   {
     id: 'IdpKeySet',
     name: 'idp-key-set',
@@ -87,7 +87,7 @@ const OF_SERVICES: readonly Declaration[] = [
 ];
 
 /** The CA and server certificate for mutual TLS between log agents and log routers. */
-const OF_LOG_ROUTERS: readonly Declaration[] = [
+const LOG_ROUTER_SECRETS: readonly Declaration[] = [
   {
     id: 'LogAuthority',
     name: 'log-authority',
@@ -101,7 +101,7 @@ const OF_LOG_ROUTERS: readonly Declaration[] = [
     holds: 'certificate and key of log routers; they read it',
   },
 ];
-const OF_LOG_AGENTS: Declaration = {
+const LOG_AGENT_SECRET: Declaration = {
   id: 'LogAgent',
   name: 'log-agent',
   kind: 'log-certificate',
@@ -109,7 +109,7 @@ const OF_LOG_AGENTS: Declaration = {
 };
 
 /** Secrets of load generators, in environments that have any. */
-const OF_GENERATORS: readonly Declaration[] = [
+const GENERATOR_SECRETS: readonly Declaration[] = [
   {
     id: 'LoadtestKeyPrivate',
     name: 'loadtest-key/private',
@@ -124,7 +124,7 @@ const OF_GENERATORS: readonly Declaration[] = [
   },
 ];
 
-const AUTHORITIES: readonly Declaration[] = [
+const CASSANDRA_CA_SECRETS: readonly Declaration[] = [
   {
     id: 'RingAuthorityOfNodes',
     name: 'ring-authority/nodes',
@@ -151,22 +151,24 @@ export function secretDeclarations(environment: Environment): readonly SecretDec
   const [, ...servingReplicas] = servingRegions(environment).map(({ name }) => name);
   // The witness region gets only the Cassandra node and log agent secrets.
   return [
-    ...[...ofServices(environment), ...OF_LOG_ROUTERS, ...AUTHORITIES, ...roles()].map((one) => ({
-      ...one,
-      replicaRegions: servingReplicas,
-    })),
-    ...[OF_LOG_AGENTS, ...ofRingNodes(environment)].map((one) => ({ ...one, replicaRegions: replicas })),
+    ...[...serviceSecrets(environment), ...LOG_ROUTER_SECRETS, ...CASSANDRA_CA_SECRETS, ...cassandraRoleSecrets()].map(
+      (one) => ({
+        ...one,
+        replicaRegions: servingReplicas,
+      }),
+    ),
+    ...[LOG_AGENT_SECRET, ...cassandraNodeSecrets(environment)].map((one) => ({ ...one, replicaRegions: replicas })),
   ];
 }
 
 /** The services' secrets. `idp-key-set` is omitted if the certificate signing keys are in KMS. */
-function ofServices(environment: Environment): readonly Declaration[] {
+function serviceSecrets(environment: Environment): readonly Declaration[] {
   const inKms = idpKeysInKms(environment).length > 0;
-  const ofGenerators = hasGenerators(environment) ? OF_GENERATORS : [];
-  return [...OF_SERVICES, ...ofGenerators].filter(({ name }) => !(inKms && name === 'idp-key-set'));
+  const generatorSecrets = hasGenerators(environment) ? GENERATOR_SECRETS : [];
+  return [...SERVICE_SECRETS, ...generatorSecrets].filter(({ name }) => !(inKms && name === 'idp-key-set'));
 }
 
-function roles(): readonly Declaration[] {
+function cassandraRoleSecrets(): readonly Declaration[] {
   return Object.entries(ROLES).map(([id, role]) => ({
     id: `RingRole${id}`,
     name: `ring-role/${role}`,
@@ -176,7 +178,7 @@ function roles(): readonly Declaration[] {
 }
 
 /** Each Cassandra node has a separate secret, because its certificates contain its IP address. */
-function ofRingNodes({ regions }: Environment): readonly Declaration[] {
+function cassandraNodeSecrets({ regions }: Environment): readonly Declaration[] {
   return regions.flatMap(({ ringNodes }) =>
     ringNodes.map((ringNode) => ({
       id: `RingNode${ringNode.name.replace('ring-', '')}`,

@@ -13,11 +13,11 @@ export function signsInKms(environment: Environment, region: Region): readonly P
   const aliases = idpKeysInKms(environment).map((name) => idpKeyAlias(environment, name));
   if (aliases.length === 0) return [];
   const keys = [anyKeyArn(environment, region)];
-  const ofTheAliases = { 'ForAnyValue:StringEquals': { 'kms:ResourceAliases': aliases } };
+  const hasKeyAlias = { 'ForAnyValue:StringEquals': { 'kms:ResourceAliases': aliases } };
   return [
-    allowed(['kms:GetPublicKey'], keys, ofTheAliases),
+    allowed(['kms:GetPublicKey'], keys, hasKeyAlias),
     allowed(['kms:Sign'], keys, {
-      ...ofTheAliases,
+      ...hasKeyAlias,
       StringEquals: { 'kms:SigningAlgorithm': 'RSASSA_PKCS1_V1_5_SHA_256', 'kms:MessageType': 'DIGEST' },
     }),
   ];

@@ -47,13 +47,13 @@ export class ServicesStack extends RegionStack {
       image,
     };
     const cluster = (id: string, plan: ClusterPlan, size: keyof typeof clusters) => {
-      const made = new Cluster(this, id, { ...shared, plan, size: clusters[size] });
-      this.allowFrom(made, 'Logs', {
+      const created = new Cluster(this, id, { ...shared, plan, size: clusters[size] });
+      this.allowFrom(created, 'Logs', {
         to: logsStack.routers.balancerGroup,
         port: LOG_PORT,
         why: 'lines go to the log routers',
       });
-      return made;
+      return created;
     };
     this.keysigner = cluster('Keysigner', keysignerPlan(environment, region), 'keysigner');
     acknowledge(this.keysigner, findingsOfSigning(environment, region));

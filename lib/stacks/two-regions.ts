@@ -38,15 +38,15 @@ export function createTwoRegions(scope: Construct, options: TwoRegionsOptions): 
     serving.push(createServing(scope, { ...base, region, primaryLogs: serving[0]?.logsStack }));
   }
   const witness = witnessRegion(environment);
-  const ofRegions = [
+  const regionalStacks = [
     ...serving.flatMap(({ stacks }) => stacks),
     ...(witness === undefined ? [] : createWitness(scope, { ...base, region: witness })),
   ];
   const alarmsStacks = createRegionAlarmsStacks(scope, environment);
-  endNightly(scope, environment, {
+  scheduleNightlyDeletion(scope, environment, {
     secrets,
     bases: [...networks.values(), ...alarmsStacks],
-    stacks: [secrets, ...networks.values(), ...peerings, ...ofRegions, ...alarmsStacks],
+    stacks: [secrets, ...networks.values(), ...peerings, ...regionalStacks, ...alarmsStacks],
   });
 }
 
@@ -85,7 +85,7 @@ function createServing(
     isPrimary(environment, region) && hasGenerators(environment)
       ? [new GeneratorsStack(scope, { ...shared, logsStack })]
       : [];
-  startAfter([secrets, ...imagesStacks], [logsStack, dataStack, servicesStack, ...generatorsStacks]);
+  addDependencies([secrets, ...imagesStacks], [logsStack, dataStack, servicesStack, ...generatorsStacks]);
   const serving = { logsStack, servicesStack, edgeStack };
   const monitoringStack = new MonitoringStack(scope, { ...shared, dataStack, images, serving });
   return {
@@ -100,7 +100,7 @@ function createWitness(scope: Construct, options: RegionOptions): readonly Regio
   const shared = { environment, region, networkStack: networkOf(networks, region) };
   const imagesStacks = createImages(scope, options);
   const dataStack = new DataStack(scope, { ...shared, logsStack: undefined, images });
-  startAfter([secrets, ...imagesStacks], [dataStack]);
+  addDependencies([secrets, ...imagesStacks], [dataStack]);
   const monitoringStack = new MonitoringStack(scope, { ...shared, dataStack, images, serving: undefined });
   return [...imagesStacks, dataStack, monitoringStack];
 }
@@ -117,8 +117,8 @@ function createImages(
 }
 
 /** Adds stack dependencies, so that images and secrets exist before instances launch. */
-function startAfter(needed: readonly RegionStack[], starting: readonly RegionStack[]): void {
-  for (const stack of starting) for (const one of needed) stack.addStackDependency(one);
+function addDependencies(dependencies: readonly RegionStack[], dependents: readonly RegionStack[]): void {
+  for (const stack of dependents) for (const one of dependencies) stack.addStackDependency(one);
 }
 
 function networkOf(networks: ReadonlyMap<Region, NetworkStack>, region: Region): NetworkStack {
@@ -161,7 +161,7 @@ function generatorAddressesSeenBy(
 }
 
 /** @param options.bases the lowest stack of each region, the primary region first. Schedules are regional, so each gets a lifetime stack. */
-function endNightly(
+function scheduleNightlyDeletion(
   scope: Construct,
   environment: Environment,
   { secrets, bases, stacks }: { secrets: SecretsStack; bases: readonly RegionStack[]; stacks: readonly RegionStack[] },

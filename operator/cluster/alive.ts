@@ -3,7 +3,7 @@
 import { HINT_WINDOW_MS } from '../../app/cassandra-node/configuration/description.ts';
 import type { Clock } from '../../app/operator/cluster/gate.ts';
 import type { PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
-import type { RingSession } from '../../app/operator/cluster/ring-session.ts';
+import type { CqlSession } from '../../app/operator/cluster/ring-session.ts';
 
 /** A heartbeat increments every second and propagates within a few seconds. A busy host may pause for as long again. */
 const LISTEN_MS_MAX = 10_000;
@@ -13,7 +13,7 @@ export const HINTS_HOURS = HINT_WINDOW_MS / 3_600_000;
 
 /** @returns the nodes whose heartbeat did not change for ten seconds. */
 export async function silentNodes(
-  session: Pick<RingSession, 'read'>,
+  session: Pick<CqlSession, 'read'>,
   { nodes, clock }: { readonly nodes: readonly PlannedNode[]; readonly clock: Clock },
 ): Promise<readonly PlannedNode[]> {
   const before = await heartbeats(session);
@@ -31,7 +31,7 @@ export async function silentNodes(
 /**
  * Reads each node's generation and heartbeat, by address. A restart resets the heartbeat and starts a new generation.
  */
-async function heartbeats(session: Pick<RingSession, 'read'>): Promise<ReadonlyMap<string, string>> {
+async function heartbeats(session: Pick<CqlSession, 'read'>): Promise<ReadonlyMap<string, string>> {
   const rows = await session.read('SELECT address, generation, heartbeat FROM system_views.gossip_info');
   return new Map(rows.map((row) => [String(row['address']), `${row['generation']} ${row['heartbeat']}`]));
 }

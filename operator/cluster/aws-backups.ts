@@ -3,7 +3,7 @@
 import type { Snapshot } from '@aws-sdk/client-ec2';
 import * as z from 'zod';
 import { bounded, failed, using } from '../../app/operator/aws.ts';
-import { type PlannedNode, type RingPlan, servingRegions } from '../../app/operator/cluster/ring-plan.ts';
+import { type ClusterPlan, type PlannedNode, servingRegions } from '../../app/operator/cluster/ring-plan.ts';
 import { VOLUME_TAG } from '../../lib/names.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { BACKUP_TIME_TAG, type Backup, type Backups } from './target.ts';
@@ -12,7 +12,7 @@ import { BACKUP_TIME_TAG, type Backup, type Backups } from './target.ts';
  * Skips the witness, whose claims every region also stores. Without `keepsData`, also skips nodes that have no
  * snapshots.
  */
-export async function readBackups(environment: Environment, plan: RingPlan): Promise<Backups> {
+export async function readBackups(environment: Environment, plan: ClusterPlan): Promise<Backups> {
   const serving = plan.nodes.filter(({ dataCentre }) => servingRegions(plan).includes(dataCentre));
   const found = await Promise.all(
     serving.map(async (node) => [node.name, await snapshotsOf(environment, node)] as const),

@@ -7,20 +7,20 @@ import type { AutoScalingGroup } from '@aws-sdk/client-auto-scaling';
 import type * as z from 'zod';
 import {
   NODE_COMMANDS,
-  type NodeAnswer,
   type NodeCommandName,
+  type NodeResult,
   readParameters,
 } from '../../app/cassandra-node/commands/table.ts';
-import { admissionAnswer } from '../../app/cassandra-node/configuration/admit.ts';
+import { admissionResult } from '../../app/cassandra-node/configuration/admit.ts';
 import { bounded, failed, using } from '../../app/operator/aws.ts';
 import type { Clock } from '../../app/operator/cluster/gate.ts';
-import { CommandUnknown, type RingHosts, type RingMachine } from '../../app/operator/cluster/ring-hosts.ts';
+import { type ClusterHosts, CommandUnknown, type NodeInstance } from '../../app/operator/cluster/ring-hosts.ts';
 import type { PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
 import { stackName } from '../../lib/names.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { CommandFailed, runCommand } from '../run-command.ts';
 import { systemClock } from '../this-process.ts';
-import { prepareNextVolume, setVolumeAside, switchToNextVolume } from './aws-volumes.ts';
+import { prepareNextVolume, retireNodeVolumes, switchToNextVolume } from './aws-volumes.ts';
 
 /** The sidecar's command line, with the settings file from user data. Its arguments and output contain no secrets. */
 const PROGRAM =
@@ -29,16 +29,16 @@ const OUTPUT_CHARACTERS_MAX = 300;
 /** The sidecar's error for a command that its release lacks. */
 const UNKNOWN_COMMAND = 'error: unknown command';
 
-export function openAwsHosts(environment: Environment, clock: Clock = systemClock): RingHosts {
+export function openAwsHosts(environment: Environment, clock: Clock = systemClock): ClusterHosts {
   return {
     raise: async (node) => {
       const { DesiredCapacity: desired = 0, AutoScalingGroupName: name = '' } = await readGroup(environment, node);
-      if (desired === 0) await setDesired(node.dataCentre, name);
+      if (desired === 0) await scaleToOne(node.dataCentre, name);
     },
-    machine: (node) => machineOf(environment, node),
+    machine: (node) => findInstance(environment, node),
     renew: async (node) => {
-      const { id } = await machineOf(environment, node);
-      await endMachine(node.dataCentre, id);
+      const { id } = await findInstance(environment, node);
+      await terminateInstance(node.dataCentre, id);
     },
     prepareVolume: async (node, snapshotId) => {
       await prepareNextVolume({ environment, node, snapshotId, clock });
@@ -47,20 +47,20 @@ export function openAwsHosts(environment: Environment, clock: Clock = systemCloc
       await switchToNextVolume({ environment, node, snapshotId, clock });
       // An instance that has the old volume attached must be replaced. The next instance attaches the new volume.
       for (const { InstanceId: id = '', LifecycleState: state } of (await readGroup(environment, node)).Instances ?? [])
-        if (state?.startsWith('Terminat') !== true) await endMachine(node.dataCentre, id);
+        if (state?.startsWith('Terminat') !== true) await terminateInstance(node.dataCentre, id);
     },
     retire: async (node) => {
-      await lowerGroup(node.dataCentre, (await readGroup(environment, node)).AutoScalingGroupName ?? '');
-      await setVolumeAside(environment, node);
+      await scaleToZero(node.dataCentre, (await readGroup(environment, node)).AutoScalingGroupName ?? '');
+      await retireNodeVolumes(environment, node);
     },
     admit: async (node, mode) => {
-      const { id: instanceId } = await machineOf(environment, node);
+      const { id: instanceId } = await findInstance(environment, node);
       try {
-        const text = await runOnMachine(
+        const text = await runOnInstance(
           { region: node.dataCentre, instanceId, clock },
           [PROGRAM, 'admit', ...(mode === undefined ? [] : [mode])].join(' '),
         );
-        return readAnswer(text, { schema: admissionAnswer, command: 'admit' }).state;
+        return parseResult(text, { schema: admissionResult, command: 'admit' }).state;
       } catch (error) {
         if (error instanceof CommandUnknown) return 'unknown';
         throw error;
@@ -68,10 +68,10 @@ export function openAwsHosts(environment: Environment, clock: Clock = systemCloc
     },
     ask: async (node, command, ...[parameters]) => {
       const line = commandLine(command, readParameters(command, parameters));
-      const { id: instanceId } = await machineOf(environment, node);
-      const text = await runOnMachine({ region: node.dataCentre, instanceId, clock }, line);
-      return readAnswer(text, {
-        schema: NODE_COMMANDS[command].answer as z.ZodType<NodeAnswer<typeof command>>,
+      const { id: instanceId } = await findInstance(environment, node);
+      const text = await runOnInstance({ region: node.dataCentre, instanceId, clock }, line);
+      return parseResult(text, {
+        schema: NODE_COMMANDS[command].answer as z.ZodType<NodeResult<typeof command>>,
         command,
       });
     },
@@ -79,7 +79,7 @@ export function openAwsHosts(environment: Environment, clock: Clock = systemCloc
   };
 }
 
-async function machineOf(environment: Environment, node: PlannedNode): Promise<RingMachine> {
+async function findInstance(environment: Environment, node: PlannedNode): Promise<NodeInstance> {
   const { Instances: machines = [], LaunchTemplate: newest } = await readGroup(environment, node);
   // Report a terminating instance first, because Cassandra may still be running on it.
   const machine = machines.find(({ LifecycleState: state }) => state !== 'InService') ?? machines[0];
@@ -110,7 +110,7 @@ async function readGroup(
   });
 }
 
-async function setDesired(region: string, groupName: string): Promise<void> {
+async function scaleToOne(region: string, groupName: string): Promise<void> {
   const { default: sdk } = await import('@aws-sdk/client-auto-scaling');
   await using(new sdk.AutoScalingClient({ region }), async (client) => {
     const raise = new sdk.SetDesiredCapacityCommand({ AutoScalingGroupName: groupName, DesiredCapacity: 1 });
@@ -121,7 +121,7 @@ async function setDesired(region: string, groupName: string): Promise<void> {
 }
 
 /** Also removes deletion protection, which CloudFormation cannot do once the group is gone from the template. */
-async function lowerGroup(region: string, groupName: string): Promise<void> {
+async function scaleToZero(region: string, groupName: string): Promise<void> {
   const { default: sdk } = await import('@aws-sdk/client-auto-scaling');
   await using(new sdk.AutoScalingClient({ region }), async (client) => {
     const lower = new sdk.UpdateAutoScalingGroupCommand({
@@ -136,15 +136,15 @@ async function lowerGroup(region: string, groupName: string): Promise<void> {
 }
 
 /** Terminates the instance so that Auto Scaling replaces it. Cassandra flushes its memtables when its unit stops. */
-async function endMachine(region: string, machineId: string): Promise<void> {
+async function terminateInstance(region: string, instanceId: string): Promise<void> {
   const { default: sdk } = await import('@aws-sdk/client-auto-scaling');
   await using(new sdk.AutoScalingClient({ region }), async (client) => {
     const end = new sdk.TerminateInstanceInAutoScalingGroupCommand({
-      InstanceId: machineId,
+      InstanceId: instanceId,
       ShouldDecrementDesiredCapacity: false,
     });
     await client.send(end, bounded()).catch((cause: unknown) => {
-      throw failed(`cannot terminate instance ${machineId} in ${region}`, cause);
+      throw failed(`cannot terminate instance ${instanceId} in ${region}`, cause);
     });
   });
 }
@@ -157,14 +157,14 @@ function commandLine(command: NodeCommandName, parameters: object): string {
 }
 
 /** @returns the command's standard output. */
-async function runOnMachine(instance: Parameters<typeof runCommand>[0], line: string): Promise<string> {
+async function runOnInstance(instance: Parameters<typeof runCommand>[0], line: string): Promise<string> {
   return runCommand(instance, line).catch((error: unknown) => {
     if (!(error instanceof CommandFailed && error.message.startsWith(UNKNOWN_COMMAND))) throw error;
     throw new CommandUnknown("the node's release does not support this command: run picl-idp ring roll to update it");
   });
 }
 
-function readAnswer<Answer>(
+function parseResult<Answer>(
   text: string,
   { schema, command }: { readonly schema: z.ZodType<Answer>; readonly command: string },
 ): Answer {

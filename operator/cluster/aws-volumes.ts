@@ -5,7 +5,7 @@
 
 import type { EC2Client, Tag, Volume } from '@aws-sdk/client-ec2';
 import { bounded, failed, using } from '../../app/operator/aws.ts';
-import { type Clock, gate } from '../../app/operator/cluster/gate.ts';
+import { type Clock, waitForCondition } from '../../app/operator/cluster/gate.ts';
 import type { PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
 import { ringNodeSize, zoneOf } from '../../lib/cassandra/ring-plan.ts';
 import { BACKUP_TAG, backupTagValue, NODE_TAG, ringKeyAlias, VOLUME_TAG } from '../../lib/names.ts';
@@ -17,7 +17,7 @@ const FORMER_TAG = 'picl-idp:former-volume';
 /** On a volume that is not assigned to its node yet. No instance attaches it, and it is not backed up. */
 const NEXT_TAG = 'picl-idp:next-volume';
 /** How long a new volume may stay unattached while the next instance boots. */
-const WAITING_MS_MAX = 300_000;
+const MAX_UNATTACHED_MS = 300_000;
 /** EC2 usually creates a volume within seconds, also from a snapshot. */
 const CREATE_MS_MAX = 600_000;
 /** EC2's listings are eventually consistent. A volume that is missing for longer than this does not exist. */
@@ -70,10 +70,10 @@ export async function switchToNextVolume(request: VolumeRequest): Promise<void> 
     );
     // Tags are eventually consistent, and the next instance must not find the previous volume.
     const what = `${volumeId} as the only volume of ${node.name}`;
-    await gate({ what, msMax: UNLISTED_MS_MAX, clock, onWaiting: () => undefined }, async () => {
+    await waitForCondition({ what, msMax: UNLISTED_MS_MAX, clock, onWaiting: () => undefined }, async () => {
       const { own } = await volumesOf(client, request);
       const previous = own.filter(({ VolumeId: id }) => id !== volumeId);
-      for (const volume of previous) await setAside(client, volume);
+      for (const volume of previous) await retireVolume(client, volume);
       return own.length === 1 && previous.length === 0 ? undefined : 'EC2 does not list the new tags yet';
     });
   });
@@ -119,10 +119,10 @@ async function waitUntilCreated(client: EC2Client, volumeId: string, request: Vo
 }
 
 /** Untags a removed node's volume, so that it is no longer attached or backed up. The volume is not deleted. */
-export async function setVolumeAside(environment: Environment, node: PlannedNode): Promise<void> {
+export async function retireNodeVolumes(environment: Environment, node: PlannedNode): Promise<void> {
   const { default: sdk } = await import('@aws-sdk/client-ec2');
   await using(new sdk.EC2Client({ region: node.dataCentre }), async (client) => {
-    for (const volume of (await volumesOf(client, { environment, node })).own) await setAside(client, volume);
+    for (const volume of (await volumesOf(client, { environment, node })).own) await retireVolume(client, volume);
   });
 }
 
@@ -141,7 +141,7 @@ async function volumesOf(client: EC2Client, { environment, node }: { environment
   return { all, own: tagged(VOLUME_TAG), prepared: tagged(NEXT_TAG).filter(isUnused) };
 }
 
-async function setAside(client: EC2Client, volume: Volume): Promise<void> {
+async function retireVolume(client: EC2Client, volume: Volume): Promise<void> {
   const Value = tagOf(volume, VOLUME_TAG);
   const tags = { add: [{ Key: FORMER_TAG, Value }], remove: [VOLUME_TAG, BACKUP_TAG] };
   await retag(client, volume.VolumeId ?? '', tags).catch((cause: unknown) => {
@@ -168,7 +168,7 @@ function largestSize(volumes: readonly Volume[]): number {
  * Whether the volume is new and waiting for an instance. The age matters, because an old volume can also be unattached.
  */
 function isWaiting({ State: state, CreateTime: madeAt }: Volume): boolean {
-  return state === 'creating' || (state === 'available' && Date.now() - Number(madeAt) < WAITING_MS_MAX);
+  return state === 'creating' || (state === 'available' && Date.now() - Number(madeAt) < MAX_UNATTACHED_MS);
 }
 
 /** Returns the size, type, zone and KMS key that the template specifies. */

@@ -1,8 +1,8 @@
 /** Defines the `picl-idp cluster` commands: `init` and `migrate`. */
 
 import { Command } from 'commander';
-import { jsonOption, wholeUpTo } from '../../app/operator/options.ts';
-import { contactOption, ringOption, unreadAssemblyOption } from '../options.ts';
+import { integerUpTo, jsonOption } from '../../app/operator/options.ts';
+import { contactOption, ignoredAssemblyOption, ringOption } from '../options.ts';
 import type { InitOptions } from './init.ts';
 import type { MigrateOptions } from './migrate.ts';
 
@@ -16,8 +16,8 @@ export function clusterCommand(): Command {
     .argument('[environment]', 'for example prod')
     .addOption(ringOption())
     .addOption(contactOption())
-    .option('--at-once <nodes>', 'number of nodes to start concurrently, after the first', wholeUpTo(AT_ONCE_MAX), 1)
-    .addOption(unreadAssemblyOption())
+    .option('--at-once <nodes>', 'number of nodes to start concurrently, after the first', integerUpTo(AT_ONCE_MAX), 1)
+    .addOption(ignoredAssemblyOption())
     .addOption(jsonOption())
     .addHelpText(
       'after',
@@ -34,7 +34,7 @@ export function clusterCommand(): Command {
     .addOption(ringOption())
     .addOption(contactOption())
     .option('--dry-run', 'only print what would run', false)
-    .addOption(unreadAssemblyOption())
+    .addOption(ignoredAssemblyOption())
     .addOption(jsonOption())
     .addHelpText('after', '\nConcurrent runs are safe: one runs each migration while the others wait.')
     .action(async (environment: string | undefined, options: MigrateOptions) => {

@@ -19,7 +19,7 @@ import { systemClock } from '../this-process.ts';
 import { readBackups } from './aws-backups.ts';
 import { openAwsHosts } from './aws-hosts.ts';
 import { watchPortForward } from './port-forward.ts';
-import type { RingTarget } from './target.ts';
+import type { ClusterTarget } from './target.ts';
 
 interface EnvironmentTargetOptions {
   readonly contact: Endpoint | undefined;
@@ -30,7 +30,7 @@ interface EnvironmentTargetOptions {
 export async function environmentTarget(
   environment: Environment,
   options: EnvironmentTargetOptions,
-): Promise<RingTarget> {
+): Promise<ClusterTarget> {
   const { name, account, regions } = environment;
   const target = ringTargetOf(environment, options);
   const region = regions.find((one) => one.name !== options.awayFrom);
@@ -48,7 +48,7 @@ export async function environmentTarget(
 export function ringTargetOf(
   environment: Environment,
   { contact, awayFrom }: EnvironmentTargetOptions,
-): RingTarget | undefined {
+): ClusterTarget | undefined {
   if ('oneMachine' in environment.shape) return undefined;
   // Every node's certificate includes the load balancer's name, so it validates on any node and through a port forward.
   const certificateName = internalName(environment, 'ring');

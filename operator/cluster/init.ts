@@ -1,10 +1,10 @@
 /** Runs `picl-idp cluster init` and prints its progress. */
 
-import { initializeRing, type StepProgress } from '../../app/operator/cluster/initialize-ring.ts';
+import { initializeCluster, type StepProgress } from '../../app/operator/cluster/initialize-ring.ts';
 import { replicationText } from '../../app/operator/cluster/replication.ts';
-import { KEYSPACES, type RingPlan, replicationOf, serialMajority } from '../../app/operator/cluster/ring-plan.ts';
-import { openRingSession } from '../../app/operator/cluster/ring-session.ts';
-import { otherRoleRemedy } from '../../app/operator/cluster/steps/roles.ts';
+import { type ClusterPlan, KEYSPACES, replicationOf, serialMajority } from '../../app/operator/cluster/ring-plan.ts';
+import { openCqlSession } from '../../app/operator/cluster/ring-session.ts';
+import { unplannedRoleFix } from '../../app/operator/cluster/steps/roles.ts';
 import type { Endpoint, Output } from '../../app/operator/options.ts';
 import { MIGRATIONS, titleOf } from '../../app/storage/cassandra/migrations/list.ts';
 import { refuseHalfRestored } from '../ring/restore/volumes.ts';
@@ -29,7 +29,7 @@ export async function initializeAndPrint(
   let otherRoles: readonly string[];
   try {
     const beforeRights = () => refuseHalfRestored(hosts, target.plan.nodes);
-    otherRoles = await initializeRing({
+    otherRoles = await initializeCluster({
       plan: target.plan,
       contact: target.contact,
       logins: await loginsOf(target),
@@ -37,24 +37,24 @@ export async function initializeAndPrint(
       atOnce,
       beforeRights,
       runner: runner(),
-      open: openRingSession,
+      open: openCqlSession,
       clock: systemClock,
       onProgress: printSteps({ json, output }),
     });
   } finally {
     await hosts.close();
   }
-  if (json) output.log(JSON.stringify({ ...forPrograms(target.plan), otherRoles }));
+  if (json) output.log(JSON.stringify({ ...toJsonSummary(target.plan), otherRoles }));
   else for (const line of textLines(target.plan, otherRoles)) output.log(line);
 }
 
-function forPrograms(plan: RingPlan) {
+function toJsonSummary(plan: ClusterPlan) {
   const replication = Object.fromEntries(KEYSPACES.map((keyspace) => [keyspace, replicationOf(plan, keyspace)]));
   return { ring: plan.name, nodes: plan.nodes.length, replication, schema: MIGRATIONS.map(titleOf) };
 }
 
 /** The text summary: cluster size, replication, the effect of losing each region, and unplanned roles. */
-function* textLines(plan: RingPlan, otherRoles: readonly string[]) {
+function* textLines(plan: ClusterPlan, otherRoles: readonly string[]) {
   yield `${plan.name}: the cluster has ${plan.nodes.length} Cassandra nodes, with schema ${MIGRATIONS.map(titleOf).join(', ')}`;
   for (const keyspace of KEYSPACES) yield `  ${keyspace}: ${replicationText(replicationOf(plan, keyspace))}`;
   for (const { name, holds } of plan.dataCentres) {
@@ -63,7 +63,7 @@ function* textLines(plan: RingPlan, otherRoles: readonly string[]) {
     const consequence = left >= needed ? 'stay available' : 'return 503';
     yield `  without ${name}: sign-up, verification, passwords and deletion ${consequence} (replicas left: ${left}, needed: ${needed})`;
   }
-  for (const role of otherRoles) yield `  WARNING: role ${role} is not planned; ${otherRoleRemedy(role)}`;
+  for (const role of otherRoles) yield `  WARNING: role ${role} is not planned; ${unplannedRoleFix(role)}`;
 }
 
 /** Prints one line per progress event, as text or JSON. */
@@ -71,12 +71,12 @@ function printSteps({ json, output }: { json: boolean; output: Output }): (progr
   return (progress) => output.log(json ? JSON.stringify(progress) : stepText(progress));
 }
 
-const SAID: Readonly<Record<Exclude<StepProgress['state'], 'waiting'>, string>> = {
+const STATE_LABELS: Readonly<Record<Exclude<StepProgress['state'], 'waiting'>, string>> = {
   already: 'already done',
   begun: 'started',
   done: 'done',
 };
 
 function stepText({ step, state, detail }: StepProgress): string {
-  return state === 'waiting' ? `${step}: waiting: ${detail}` : `${step}: ${SAID[state]}`;
+  return state === 'waiting' ? `${step}: waiting: ${detail}` : `${step}: ${STATE_LABELS[state]}`;
 }

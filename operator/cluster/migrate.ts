@@ -1,15 +1,15 @@
 /** Runs `picl-idp cluster migrate`, which applies pending Cassandra schema migrations. */
 
 import { ClusterRefused } from '../../app/operator/cluster/gate.ts';
-import { openRingSession } from '../../app/operator/cluster/ring-session.ts';
+import { openCqlSession } from '../../app/operator/cluster/ring-session.ts';
 import { migrationText } from '../../app/operator/cluster/steps/schema.ts';
 import type { Endpoint, Output } from '../../app/operator/options.ts';
-import { migrateRing, pendingSteps } from '../../app/storage/cassandra/migrate.ts';
+import { listPendingMigrations, migrateCassandra } from '../../app/storage/cassandra/migrate.ts';
 import { runner, systemClock } from '../this-process.ts';
 import { silentNodes } from './alive.ts';
 import { refuseMixedMajors } from './one-major.ts';
-import { requireOneSchema } from './one-schema.ts';
-import { openTarget, type RingTarget } from './target.ts';
+import { requireSchemaAgreement } from './one-schema.ts';
+import { type ClusterTarget, openTarget } from './target.ts';
 
 export interface MigrateOptions {
   readonly json: boolean;
@@ -38,13 +38,13 @@ export async function migrateAndPrint(
 }
 
 async function migrate(
-  target: RingTarget,
+  target: ClusterTarget,
   { dryRun, onProgress }: { dryRun: boolean; onProgress: (line: string) => void },
 ): Promise<readonly string[]> {
   const { plan, contact, login } = target;
-  const session = await openRingSession(contact, await login('operator'));
+  const session = await openCqlSession(contact, await login('operator'));
   try {
-    if (dryRun) return await pendingSteps(session);
+    if (dryRun) return await listPendingMigrations(session);
     // A migration waits for schema agreement on every node, so it would stall halfway if a node were down.
     const silent = await silentNodes(session, { nodes: plan.nodes, clock: systemClock });
     if (silent.length > 0) {
@@ -59,8 +59,8 @@ async function migrate(
     refuseMixedMajors(
       versions.flat().flatMap(({ release_version: version }) => (typeof version === 'string' ? version : [])),
     );
-    await requireOneSchema(session, { target, clock: systemClock });
-    return await migrateRing(session, {
+    await requireSchemaAgreement(session, { target, clock: systemClock });
+    return await migrateCassandra(session, {
       nodes: plan.nodes.map(({ address }) => address),
       ...systemClock,
       runner: runner(),

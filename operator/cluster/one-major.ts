@@ -1,7 +1,7 @@
 /** Rejects operations on a cluster with mixed major versions of Cassandra, which cannot stream or exchange schemas. */
 
 import { ClusterRefused } from '../../app/operator/cluster/gate.ts';
-import type { RingHosts } from '../../app/operator/cluster/ring-hosts.ts';
+import type { ClusterHosts } from '../../app/operator/cluster/ring-hosts.ts';
 import type { PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
 
 /** Returns the distinct major versions. In Cassandra these have two components, so `5.0.9` gives `5.0`. */
@@ -19,7 +19,10 @@ export function refuseMixedMajors(versions: readonly string[]): void {
 }
 
 /** @throws ClusterRefused; Error if a node does not respond. */
-export async function requireOneMajor(hosts: Pick<RingHosts, 'ask'>, nodes: readonly PlannedNode[]): Promise<void> {
+export async function requireSameMajorVersion(
+  hosts: Pick<ClusterHosts, 'ask'>,
+  nodes: readonly PlannedNode[],
+): Promise<void> {
   const statuses = await Promise.all(nodes.map((node) => hosts.ask(node, 'status')));
   refuseMixedMajors(statuses.map(({ releaseVersion }) => releaseVersion));
 }

@@ -1,15 +1,15 @@
 /** Checks for schema agreement before a migration. */
 
 import { type Clock, ClusterRefused } from '../../app/operator/cluster/gate.ts';
-import type { RingSession } from '../../app/operator/cluster/ring-session.ts';
+import type { CqlSession } from '../../app/operator/cluster/ring-session.ts';
 import { awaitAgreement, SchemaDisagreement } from '../../app/storage/cassandra/schema-agreement.ts';
-import type { RingTarget } from './target.ts';
+import type { ClusterTarget } from './target.ts';
 
 /** A node that has just started or missed a change pulls the schema within seconds. */
 const AGREEMENT_MS_MAX = 20_000;
 
 /** Returns the command line for a rolling restart. */
-export function rollCommand({ named }: Pick<RingTarget, 'named'>): string {
+export function rollCommand({ named }: Pick<ClusterTarget, 'named'>): string {
   return `npx picl-idp ring roll ${named}`;
 }
 
@@ -18,9 +18,9 @@ export function rollCommand({ named }: Pick<RingTarget, 'named'>): string {
  * they restart.
  * @throws ClusterRefused naming the nodes that disagree.
  */
-export async function requireOneSchema(
-  session: Pick<RingSession, 'read'>,
-  { target, clock }: { readonly target: Pick<RingTarget, 'named' | 'plan'>; readonly clock: Clock },
+export async function requireSchemaAgreement(
+  session: Pick<CqlSession, 'read'>,
+  { target, clock }: { readonly target: Pick<ClusterTarget, 'named' | 'plan'>; readonly clock: Clock },
 ): Promise<void> {
   const nodes = target.plan.nodes.map(({ address }) => address);
   try {

@@ -7,15 +7,15 @@ import { request } from 'node:http';
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
 import { runNodeCommand } from '../../app/cassandra-node/commands/table.ts';
-import { admissionAnswer } from '../../app/cassandra-node/configuration/admit.ts';
+import { admissionResult } from '../../app/cassandra-node/configuration/admit.ts';
 import { ClusterRefused } from '../../app/operator/cluster/gate.ts';
 import { ringLoginOf, ringLoginSchema } from '../../app/operator/cluster/logins.ts';
-import type { RingHosts } from '../../app/operator/cluster/ring-hosts.ts';
-import type { RingPlan } from '../../app/operator/cluster/ring-plan.ts';
+import type { ClusterHosts } from '../../app/operator/cluster/ring-hosts.ts';
+import type { ClusterPlan } from '../../app/operator/cluster/ring-plan.ts';
 import type { Endpoint } from '../../app/operator/options.ts';
 import { readJsonSecret, readPreviousJsonSecret } from '../../app/platform/secrets.ts';
 import { decodeText, parseTypedJson } from '../../app/platform/typed-json.ts';
-import type { Backups, RingTarget } from './target.ts';
+import type { Backups, ClusterTarget } from './target.ts';
 
 const node = z.object({
   name: z.string().min(1),
@@ -60,7 +60,7 @@ const SUPERVISOR_MS_MAX = 90_000;
 export function ringFileTarget(
   file: string,
   { contact, awayFrom }: { readonly contact: Endpoint | undefined; readonly awayFrom?: string },
-): RingTarget {
+): ClusterTarget {
   const described = readRingFile(file);
   const plan = planOf(described);
   const first = plan.nodes.find(({ dataCentre }) => dataCentre !== awayFrom);
@@ -100,8 +100,8 @@ export function readRingFile(file: string): RingFile {
   }
   const parsed = ringFile.safeParse(value);
   if (parsed.success) return parsed.data;
-  const faults = parsed.error.issues.map(({ path: at, message }) => `${at.join('.') || '(root)'}: ${message}`);
-  throw new ClusterRefused(`ring file ${path} is invalid: ${faults.join('; ')}`);
+  const errors = parsed.error.issues.map(({ path: at, message }) => `${at.join('.') || '(root)'}: ${message}`);
+  throw new ClusterRefused(`ring file ${path} is invalid: ${errors.join('; ')}`);
 }
 
 function backupsIn({ backupsFolder: folder }: RingFile): Backups {
@@ -110,7 +110,7 @@ function backupsIn({ backupsFolder: folder }: RingFile): Backups {
   return new Map(readdirSync(folder).map((name) => [name, backupsOf(name)]));
 }
 
-function planOf({ clusterName, regions }: RingFile): RingPlan {
+function planOf({ clusterName, regions }: RingFile): ClusterPlan {
   return {
     name: clusterName,
     dataCentres: regions.map(({ name, holds, replicationFactor }) => ({ name, holds, replicationFactor })),
@@ -118,9 +118,9 @@ function planOf({ clusterName, regions }: RingFile): RingPlan {
   };
 }
 
-function supervisedHosts({ supervisor, regions, nodesFolder }: RingFile): RingHosts {
+function supervisedHosts({ supervisor, regions, nodesFolder }: RingFile): ClusterHosts {
   const nodes = regions.flatMap((region) => region.nodes);
-  const act = (name: string, action: string) => askSupervisor(supervisor, 'POST', `/nodes/${name}/${action}`);
+  const act = (name: string, action: string) => callSupervisor(supervisor, 'POST', `/nodes/${name}/${action}`);
   return {
     raise: async ({ name }) => {
       await act(name, 'start');
@@ -128,7 +128,7 @@ function supervisedHosts({ supervisor, regions, nodesFolder }: RingFile): RingHo
     // A local node is always current, because each start renders its settings from this same source tree.
     machine: async ({ name }) => {
       const { nodes: processes } = supervisorStatus.parse(
-        JSON.parse(await askSupervisor(supervisor, 'GET', '/status')),
+        JSON.parse(await callSupervisor(supervisor, 'GET', '/status')),
       );
       const pid = processes.find((one) => one.name === name)?.pid;
       if (pid === undefined) throw new Error('its process is not running');
@@ -146,7 +146,7 @@ function supervisedHosts({ supervisor, regions, nodesFolder }: RingFile): RingHo
     },
     admit: async ({ name }, mode) => {
       const text = await act(name, mode === undefined ? 'admit' : `admit/${mode}`);
-      return admissionAnswer.parse(JSON.parse(text)).state;
+      return admissionResult.parse(JSON.parse(text)).state;
     },
     ask: async ({ name }, command, ...[parameters]) => {
       const node = nodes.find((one) => one.name === name);
@@ -163,15 +163,17 @@ function supervisedHosts({ supervisor, regions, nodesFolder }: RingFile): RingHo
 const supervisorStatus = z.object({ nodes: z.array(z.object({ name: z.string(), pid: z.int().optional() })) });
 
 /** @returns the response body. @throws Error with the supervisor's message. */
-function askSupervisor(socketPath: string, method: 'GET' | 'POST', path: string): Promise<string> {
+function callSupervisor(socketPath: string, method: 'GET' | 'POST', path: string): Promise<string> {
   return new Promise((done, failed) => {
-    const asked = request({ socketPath, method, path, signal: AbortSignal.timeout(SUPERVISOR_MS_MAX) });
-    asked.once('error', (cause) => failed(new Error(`the supervisor at ${socketPath} is not responding`, { cause })));
-    asked.once('response', async (response) => {
+    const outgoing = request({ socketPath, method, path, signal: AbortSignal.timeout(SUPERVISOR_MS_MAX) });
+    outgoing.once('error', (cause) =>
+      failed(new Error(`the supervisor at ${socketPath} is not responding`, { cause })),
+    );
+    outgoing.once('response', async (response) => {
       const text = (await response.setEncoding('utf8').toArray()).join('');
       if (response.statusCode === 200) done(text);
       else failed(new Error(`the supervisor refused ${path}: ${text}`));
     });
-    asked.end();
+    outgoing.end();
   });
 }

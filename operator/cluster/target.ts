@@ -3,9 +3,9 @@
 import { ClusterRefused } from '../../app/operator/cluster/gate.ts';
 import type { RingLogin, RingLogins, RingRole } from '../../app/operator/cluster/logins.ts';
 import { RING_ROLES } from '../../app/operator/cluster/logins.ts';
-import type { RingHosts } from '../../app/operator/cluster/ring-hosts.ts';
-import type { RingPlan } from '../../app/operator/cluster/ring-plan.ts';
-import type { RingContact } from '../../app/operator/cluster/ring-session.ts';
+import type { ClusterHosts } from '../../app/operator/cluster/ring-hosts.ts';
+import type { ClusterPlan } from '../../app/operator/cluster/ring-plan.ts';
+import type { CqlContact } from '../../app/operator/cluster/ring-session.ts';
 import type { Endpoint } from '../../app/operator/options.ts';
 
 /** Operators set this tag on a snapshot copy. Its value is the time of the original snapshot. */
@@ -20,20 +20,20 @@ export interface Backup {
 /** Backups by node name. Includes nodes that should have backups but have none. */
 export type Backups = ReadonlyMap<string, readonly Backup[]>;
 
-export interface RingTarget {
+export interface ClusterTarget {
   /** The command-line arguments that select this target: `prod`, or `--ring FILE`. */
   readonly named: string;
-  readonly plan: RingPlan;
+  readonly plan: ClusterPlan;
   /** The preferred CQL endpoint. */
-  readonly contact: RingContact;
+  readonly contact: CqlContact;
   /** Fallback endpoints, for example during a rolling restart. Empty if `contact` is a load balancer. */
-  readonly otherContacts: readonly RingContact[];
+  readonly otherContacts: readonly CqlContact[];
   /**
    * @param at the time of a restored backup, in ms. `before` is then the login of that time, if the secret's history
    * has it.
    */
   login(role: RingRole, at?: number): Promise<RingLogin>;
-  openHosts(): RingHosts;
+  openHosts(): ClusterHosts;
   readBackups(): Promise<Backups>;
   /** Each region's journal location, in the format that `openJournal` accepts. */
   readonly journals: ReadonlyMap<string, string>;
@@ -42,7 +42,7 @@ export interface RingTarget {
 }
 
 /** Returns the `cluster init` command line for a target. */
-export function initCommand({ named }: Pick<RingTarget, 'named'>): string {
+export function initCommand({ named }: Pick<ClusterTarget, 'named'>): string {
   return `npx picl-idp cluster init ${named}`;
 }
 
@@ -56,9 +56,9 @@ export interface TargetOptions {
 }
 
 /** @throws ClusterRefused unless exactly one of `environment` and `ring` is set; errors from loading it. */
-export async function openTarget(options: TargetOptions): Promise<RingTarget> {
+export async function openTarget(options: TargetOptions): Promise<ClusterTarget> {
   const { environment, ring, ...others } = options;
-  requireOne(options);
+  requireSingleTarget(options);
   if (ring !== undefined) {
     const { ringFileTarget } = await import('./ring-file.ts');
     return ringFileTarget(ring, others);
@@ -71,14 +71,14 @@ export async function openTarget(options: TargetOptions): Promise<RingTarget> {
 }
 
 /** @throws ClusterRefused unless exactly one of `environment` and `ring` is set. */
-export function requireOne({ environment, ring }: Pick<TargetOptions, 'environment' | 'ring'>): void {
+export function requireSingleTarget({ environment, ring }: Pick<TargetOptions, 'environment' | 'ring'>): void {
   if ((environment === undefined) !== (ring === undefined)) return;
   throw new ClusterRefused(
     'specify either an environment (--environment ENV for picl-idp region) or --ring FILE, but not both',
   );
 }
 
-export async function loginsOf({ login }: RingTarget): Promise<RingLogins> {
+export async function loginsOf({ login }: ClusterTarget): Promise<RingLogins> {
   const logins = await Promise.all(RING_ROLES.map(async (role) => [role, await login(role)] as const));
   return Object.fromEntries(logins) as Record<RingRole, RingLogin>;
 }

@@ -1,12 +1,12 @@
 /** Traffic assumptions for usage-based charges. All are rough estimates; replace them with your own measurements. */
 
-import { SECONDS_A_MONTH } from './prices.ts';
+import { SECONDS_PER_MONTH } from './prices.ts';
 
 /** Monthly average over all requests. Most are polls of a few hundred bytes. */
 export const REQUESTS_PER_SECOND_PER_WEBHEAD = 3;
 export const REQUESTS_PER_SECOND_OF_A_BOX = 0.1;
 
-const ANSWER_KB = 2;
+const RESPONSE_KB = 2;
 /** Cross-AZ traffic per request: load balancer to webhead, to keysigner or dbwriter, and to two more replicas. */
 const BETWEEN_ZONES_KB = 8;
 /** Each service that handles a request logs a line. */
@@ -18,11 +18,11 @@ const CALLBACKS_KB = 0.2;
 /** A device polls about ten times per certificate request. */
 const SIGNATURES_PER_REQUEST = 0.1;
 /** Compression ratio of archived logs (compressed size / original size). */
-const PACKED_LOGS_SHARE = 0.1;
-const MONTHS_OF_LOGS_KEPT = 12;
+const LOG_COMPRESSION_RATIO = 0.1;
+const LOG_RETENTION_MONTHS = 12;
 /** Sign-ups and password resets. */
 const MAILS_PER_REQUEST = 0.001;
-const NAME_QUERIES_PER_REQUEST = 0.1;
+const DNS_QUERIES_PER_REQUEST = 0.1;
 /** Monthly free tier for data transfer to the internet, per account. */
 const FREE_INTERNET_GB = 100;
 const KB_IN_GB = 1_000_000;
@@ -39,32 +39,32 @@ export interface Traffic {
   readonly internetGb: number;
   readonly betweenZonesGb: number;
   readonly logsGb: number;
-  readonly packedLogsKeptGb: number;
+  readonly logArchiveGb: number;
   readonly replicatedGb: number;
   readonly callbacksGb: number;
   readonly millionMails: number;
   readonly millionSignatures: number;
-  readonly millionNameQueries: number;
+  readonly millionDnsQueries: number;
   /** Data processed by a load balancer that handles every request. */
-  readonly gbAnHour: number;
+  readonly gbPerHour: number;
 }
 
 /** Estimates a month of traffic from an average request rate. */
-export function trafficOf(requestsPerSecond: number): Traffic {
-  const requests = requestsPerSecond * SECONDS_A_MONTH;
+export function estimateTraffic(requestsPerSecond: number): Traffic {
+  const requests = requestsPerSecond * SECONDS_PER_MONTH;
   const gigabytes = (kilobytesEach: number) => (requests * kilobytesEach) / KB_IN_GB;
   return {
     requestsPerSecond,
     millionRequests: requests / 1e6,
-    internetGb: Math.max(0, gigabytes(ANSWER_KB) - FREE_INTERNET_GB),
+    internetGb: Math.max(0, gigabytes(RESPONSE_KB) - FREE_INTERNET_GB),
     betweenZonesGb: gigabytes(BETWEEN_ZONES_KB),
     logsGb: gigabytes(LOGS_KB),
-    packedLogsKeptGb: gigabytes(LOGS_KB) * PACKED_LOGS_SHARE * MONTHS_OF_LOGS_KEPT,
+    logArchiveGb: gigabytes(LOGS_KB) * LOG_COMPRESSION_RATIO * LOG_RETENTION_MONTHS,
     replicatedGb: gigabytes(REPLICATED_KB),
     callbacksGb: gigabytes(CALLBACKS_KB),
     millionMails: (requests * MAILS_PER_REQUEST) / 1e6,
     millionSignatures: (requests * SIGNATURES_PER_REQUEST) / 1e6,
-    millionNameQueries: (requests * NAME_QUERIES_PER_REQUEST) / 1e6,
-    gbAnHour: (requestsPerSecond * 3600 * ANSWER_KB) / KB_IN_GB,
+    millionDnsQueries: (requests * DNS_QUERIES_PER_REQUEST) / 1e6,
+    gbPerHour: (requestsPerSecond * 3600 * RESPONSE_KB) / KB_IN_GB,
   };
 }

@@ -1,6 +1,6 @@
 /** Line items of a cost estimate: a quantity and a unit price. */
 
-import { HOURS_A_MONTH, type Price } from './prices.ts';
+import { HOURS_PER_MONTH, type Price } from './prices.ts';
 
 export interface CostLine {
   /** The category, for example `webheads`. Appears unchanged in `--json` output. */
@@ -30,7 +30,7 @@ export function groupTitle(group: string): string {
 
 /** Returns the monthly cost in dollars. */
 export function dollarsOf({ quantity, price }: CostLine): number {
-  return quantity * price.dollars * (price.per === 'hour' ? HOURS_A_MONTH : 1);
+  return quantity * price.dollars * (price.per === 'hour' ? HOURS_PER_MONTH : 1);
 }
 
 export function totalOf(lines: readonly CostLine[]): number {
@@ -38,7 +38,7 @@ export function totalOf(lines: readonly CostLine[]): number {
 }
 
 /** Merges cost lines that differ only in their region or zone. */
-export function merged(lines: readonly CostLine[]): readonly CostLine[] {
+export function mergeLines(lines: readonly CostLine[]): readonly CostLine[] {
   return [...Map.groupBy(lines, ({ group, what, price }) => `${group}\0${what}\0${price.dollars}`).values()]
     .flatMap(([first, ...others]) => (first === undefined ? [] : [{ first, others }]))
     .map(({ first, others }) => ({

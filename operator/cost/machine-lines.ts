@@ -1,8 +1,8 @@
 /** Prices EC2 instances, including their root volumes, metrics and public IP addresses. */
 
-import { type MachineGroup, machinesRunning } from '../machines.ts';
+import { type InstanceGroup, steadyStateInstances } from '../machines.ts';
 import type { CostLine } from './lines.ts';
-import { MACHINES, PRICES, UNKNOWN_PRICE } from './prices.ts';
+import { INSTANCE_PRICES, PRICES, UNKNOWN_PRICE } from './prices.ts';
 
 /**
  * Custom metrics that log routers publish continuously, per instance. Cassandra node: volume usage, certificate expiry
@@ -27,17 +27,19 @@ export function groupOfRole(role: string): string {
   return GROUP_OF_ROLE[role] ?? role;
 }
 
-export function machineLines(group: MachineGroup): readonly CostLine[] {
+export function instanceLines(group: InstanceGroup): readonly CostLine[] {
   const { role, instanceType, diskGiB, monitored, publicAddress } = group;
-  const price = MACHINES[instanceType] ?? UNKNOWN_PRICE;
-  const quantity = machinesRunning(group);
-  const head = groupOfRole(role);
+  const price = INSTANCE_PRICES[instanceType] ?? UNKNOWN_PRICE;
+  const quantity = steadyStateInstances(group);
+  const category = groupOfRole(role);
   const disks = diskGiB.reduce((sum, gib) => sum + gib, 0);
   return [
-    { group: head, what: instanceType, quantity, price },
-    { group: head, what: 'root volumes', quantity: quantity * disks, price: PRICES.gp3 },
-    ...(monitored ? [{ group: head, what: 'detailed monitoring', quantity, price: PRICES.detailedMonitoring }] : []),
-    ...(publicAddress ? [{ group: head, what: 'public IP address', quantity, price: PRICES.publicAddress }] : []),
+    { group: category, what: instanceType, quantity, price },
+    { group: category, what: 'root volumes', quantity: quantity * disks, price: PRICES.gp3 },
+    ...(monitored
+      ? [{ group: category, what: 'detailed monitoring', quantity, price: PRICES.detailedMonitoring }]
+      : []),
+    ...(publicAddress ? [{ group: category, what: 'public IP address', quantity, price: PRICES.publicAddress }] : []),
     {
       group: 'monitoring',
       what: 'custom metric',

@@ -1,15 +1,15 @@
 /** Estimates an environment's monthly cost from its templates, the price table and the traffic assumptions. */
 
 import { type AssembledStack, resourcesOf, type StackResource, tagOf } from '../assembly.ts';
-import { type MachineGroup, machineGroups } from '../machines.ts';
+import { type InstanceGroup, instanceGroups } from '../machines.ts';
 import {
+  estimateTraffic,
   REQUESTS_PER_SECOND_OF_A_BOX,
   REQUESTS_PER_SECOND_PER_WEBHEAD,
   type Traffic,
-  trafficOf,
 } from './assumptions.ts';
-import { type CostLine, dollarsOf, merged, totalOf } from './lines.ts';
-import { machineLines } from './machine-lines.ts';
+import { type CostLine, dollarsOf, mergeLines, totalOf } from './lines.ts';
+import { instanceLines } from './machine-lines.ts';
 import { PRICES, UNKNOWN_PRICE } from './prices.ts';
 import { FREE, NOT_PRICED, PRICED } from './resource-lines.ts';
 
@@ -45,35 +45,35 @@ export function priceEnvironment(
   stacks: readonly AssembledStack[],
   options: { readonly requestsPerSecond?: number } = {},
 ): EnvironmentCost {
-  const groups = machineGroups(stacks);
+  const groups = instanceGroups(stacks);
   const webheads = groups.filter(({ role }) => role === 'webhead');
   const requestsPerSecond = options.requestsPerSecond ?? assumedRequests(webheads);
   const servingRegions = Math.max(1, webheads.length);
-  const regional = trafficOf(requestsPerSecond / servingRegions);
+  const regional = estimateTraffic(requestsPerSecond / servingRegions);
   const resources = resourcesOf(stacks);
   const context = { traffic: regional, backedUpGib: (region: string) => backedUpGib(resources, region) };
-  const all = merged([
-    ...groups.flatMap(machineLines),
+  const all = mergeLines([
+    ...groups.flatMap(instanceLines),
     ...resources.flatMap((placed) => {
       const { Type: type, Properties: properties = {} } = placed.resource;
       return PRICED[type]?.(properties, placed, context) ?? [];
     }),
     ...publicZoneLines(resources),
-    ...trafficLines(resources, trafficOf(requestsPerSecond), servingRegions),
+    ...trafficLines(resources, estimateTraffic(requestsPerSecond), servingRegions),
   ]).filter(({ quantity }) => quantity > 0);
   const lines = all.filter(({ price }) => price !== UNKNOWN_PRICE);
   const machines = all.filter(({ price }) => price === UNKNOWN_PRICE);
-  const { notPriced, unknown } = withoutLines(resources);
+  const { notPriced, unknown } = findUnpricedTypes(resources);
   return {
     dollarsAMonth: totalOf(lines),
-    groups: grouped(lines),
+    groups: groupLines(lines),
     requestsPerSecond,
     notPriced,
     unknown: [...unknown, ...machines.map(({ what: type, quantity: count }) => ({ type, count }))],
   };
 }
 
-function assumedRequests(webheads: readonly MachineGroup[]): number {
+function assumedRequests(webheads: readonly InstanceGroup[]): number {
   if (webheads.length === 0) return REQUESTS_PER_SECOND_OF_A_BOX;
   return webheads.reduce((sum, { machinesMin }) => sum + machinesMin * REQUESTS_PER_SECOND_PER_WEBHEAD, 0);
 }
@@ -116,8 +116,8 @@ function trafficLines(
       : []),
     ...(types.has('AWS::SES::ConfigurationSet') ? [line('mails', traffic.millionMails, PRICES.mails)] : []),
     ...(resources.some(isSigningKey) ? [line('KMS signatures', traffic.millionSignatures, PRICES.signatures)] : []),
-    line('DNS queries', traffic.millionNameQueries, PRICES.latencyQueries),
-    ...(types.has('AWS::S3::Bucket') ? [line('log archive', traffic.packedLogsKeptGb, PRICES.objectStore)] : []),
+    line('DNS queries', traffic.millionDnsQueries, PRICES.latencyQueries),
+    ...(types.has('AWS::S3::Bucket') ? [line('log archive', traffic.logArchiveGb, PRICES.objectStore)] : []),
   ];
 }
 
@@ -126,7 +126,7 @@ function isSigningKey({ resource }: StackResource): boolean {
   return resource.Type === 'AWS::KMS::Key' && resource.Properties?.['KeyUsage'] === 'SIGN_VERIFY';
 }
 
-function withoutLines(resources: readonly StackResource[]): Pick<EnvironmentCost, 'notPriced' | 'unknown'> {
+function findUnpricedTypes(resources: readonly StackResource[]): Pick<EnvironmentCost, 'notPriced' | 'unknown'> {
   const counts = Map.groupBy(resources, ({ resource }) => resource.Type);
   const types = [...counts.entries()].sort(([left], [right]) => left.localeCompare(right));
   return {
@@ -140,7 +140,7 @@ function withoutLines(resources: readonly StackResource[]): Pick<EnvironmentCost
   };
 }
 
-function grouped(lines: readonly CostLine[]): readonly CostGroup[] {
+function groupLines(lines: readonly CostLine[]): readonly CostGroup[] {
   return [...Map.groupBy(lines, ({ group }) => group).entries()]
     .map(([group, own]) => ({
       group,

@@ -14,8 +14,8 @@ export interface Price {
 }
 
 export const PRICES_REGION = 'us-east-1';
-export const HOURS_A_MONTH = 730;
-export const SECONDS_A_MONTH = HOURS_A_MONTH * 3600;
+export const HOURS_PER_MONTH = 730;
+export const SECONDS_PER_MONTH = HOURS_PER_MONTH * 3600;
 
 const hourly = (dollars: number): Price => ({ dollars, per: 'hour' });
 const recalledHourly = (dollars: number): Price => ({ dollars, per: 'hour', recalled: true });
@@ -26,7 +26,7 @@ const recalledHourly = (dollars: number): Price => ({ dollars, per: 'hour', reca
 export const UNKNOWN_PRICE = hourly(0);
 
 /** EC2 instance prices by type. */
-export const MACHINES: Readonly<Record<string, Price>> = {
+export const INSTANCE_PRICES: Readonly<Record<string, Price>> = {
   ...familyPrices('c7g', 0.03625),
   ...familyPrices('c8g', 0.03988),
   ...familyPrices('m7g', 0.0408),
@@ -53,7 +53,7 @@ export const MACHINES: Readonly<Record<string, Price>> = {
 };
 
 /** OpenSearch Service instance prices by type. */
-export const SEARCH_MACHINES: Readonly<Record<string, Price>> = {
+export const OPENSEARCH_INSTANCE_PRICES: Readonly<Record<string, Price>> = {
   't3.small.search': recalledHourly(0.036),
   't3.medium.search': recalledHourly(0.073),
   'm6g.large.search': recalledHourly(0.128),

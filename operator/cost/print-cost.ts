@@ -1,6 +1,6 @@
 /** Prints the result of `picl-idp cost` as text or JSON. */
 
-import { EXIT_FAULT, EXIT_OK, type Output } from '../../app/operator/options.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/operator/options.ts';
 import { readAssembly, stacksOf } from '../assembly.ts';
 import type { TemplatesOptions } from '../options.ts';
 import { type CostLine, dollarsOf, groupTitle } from './lines.ts';
@@ -18,20 +18,20 @@ const DOLLARS_WIDTH = 12;
 export function printCost(environment: string, options: CostOptions, output: Output): number {
   const stacks = stacksOf(readAssembly(options.assembly), environment);
   const cost = priceEnvironment(stacks, options);
-  if (options.json) output.log(JSON.stringify({ environment, ...forPrograms(cost) }));
+  if (options.json) output.log(JSON.stringify({ environment, ...toJson(cost) }));
   else for (const line of textLines(environment, cost)) output.log(line);
-  return cost.unknown.length === 0 ? EXIT_OK : EXIT_FAULT;
+  return cost.unknown.length === 0 ? EXIT_OK : EXIT_FAILURE;
 }
 
-function forPrograms(cost: EnvironmentCost) {
+function toJson(cost: EnvironmentCost) {
   const { dollarsAMonth, groups, requestsPerSecond, notPriced, unknown } = cost;
   return {
     dollarsAMonth: cents(dollarsAMonth),
     pricesRegion: PRICES_REGION,
     requestsPerSecond,
-    groups: groups.map(({ group, dollarsAMonth: ofGroup, lines }) => ({
+    groups: groups.map(({ group, dollarsAMonth: groupDollars, lines }) => ({
       group,
-      dollarsAMonth: cents(ofGroup),
+      dollarsAMonth: cents(groupDollars),
       lines: lines.map((line) => ({
         what: line.what,
         quantity: line.quantity,
@@ -68,14 +68,14 @@ function* textLines(environment: string, cost: EnvironmentCost) {
 
 function explanation({ price, assumed }: CostLine): string {
   const notes = [assumed === true ? 'assumed' : '', price.recalled === true ? 'price from memory' : ''];
-  const said = notes.filter((note) => note !== '').join(', ');
-  return `${price.dollars} $/${price.per}${said === '' ? '' : `  (${said})`}`;
+  const noteText = notes.filter((note) => note !== '').join(', ');
+  return `${price.dollars} $/${price.per}${noteText === '' ? '' : `  (${noteText})`}`;
 }
 
 function amount({ quantity, price: { per } }: CostLine): string {
-  const figure = quantity.toLocaleString('en-US', { maximumFractionDigits: quantity < 10 ? 2 : 0 });
-  if (per === 'hour' || per === 'month') return `${figure} x`;
-  return per === 'million' ? `${figure} million` : `${figure} ${per.replace('-month', '')}`;
+  const formatted = quantity.toLocaleString('en-US', { maximumFractionDigits: quantity < 10 ? 2 : 0 });
+  if (per === 'hour' || per === 'month') return `${formatted} x`;
+  return per === 'million' ? `${formatted} million` : `${formatted} ${per.replace('-month', '')}`;
 }
 
 function money(dollars: number): string {

@@ -1,11 +1,11 @@
 /** Pricing rules by resource type. Every type must be in `PRICED`, `NOT_PRICED` or `FREE`, or the command fails. */
 
 import { NODE_TAG } from '../../lib/names.ts';
-import { items, members, type Properties, type StackResource, tagOf } from '../assembly.ts';
+import { asArray, asObject, type Properties, type StackResource, tagOf } from '../assembly.ts';
 import { BACKED_UP_SHARE, CONNECTIONS_PER_CAPACITY_UNIT, IMAGE_GB, type Traffic } from './assumptions.ts';
 import type { CostLine } from './lines.ts';
 import { groupOfRole } from './machine-lines.ts';
-import { PRICES, type Price, SEARCH_MACHINES, UNKNOWN_PRICE } from './prices.ts';
+import { OPENSEARCH_INSTANCE_PRICES, PRICES, type Price, UNKNOWN_PRICE } from './prices.ts';
 
 interface PricingContext {
   /** Traffic in the resource's region. */
@@ -20,7 +20,7 @@ const GP3_IOPS = 3000;
 const GP3_MBPS = 125;
 const SEARCH_COUNT_DEFAULT = 1;
 
-const one = (group: string, what: string, price: Price): CostLine => ({ group, what, quantity: 1, price });
+const singleItem = (group: string, what: string, price: Price): CostLine => ({ group, what, quantity: 1, price });
 
 export const PRICED: Readonly<Record<string, Pricer>> = {
   'AWS::EC2::Volume': (properties, { stack, resource }) => {
@@ -32,35 +32,36 @@ export const PRICED: Readonly<Record<string, Pricer>> = {
       { group, what: 'volumes: extra throughput', quantity: above(throughput, GP3_MBPS), price: PRICES.gp3Throughput },
     ];
   },
-  'AWS::EC2::NatGateway': () => [one('ways to the internet', 'NAT gateway', PRICES.natGateway)],
-  'AWS::EC2::EIP': () => [one('ways to the internet', 'Elastic IP address', PRICES.publicAddress)],
+  'AWS::EC2::NatGateway': () => [singleItem('ways to the internet', 'NAT gateway', PRICES.natGateway)],
+  'AWS::EC2::EIP': () => [singleItem('ways to the internet', 'Elastic IP address', PRICES.publicAddress)],
   'AWS::EC2::VPCEndpoint': ({ VpcEndpointType: type, SubnetIds: subnets }) =>
     type === 'Interface'
       ? [
           {
             group: 'endpoints of AWS services',
             what: 'interface endpoint per AZ',
-            quantity: items(subnets).length,
+            quantity: asArray(subnets).length,
             price: PRICES.interfaceEndpoint,
           },
         ]
       : [],
-  'AWS::ElasticLoadBalancingV2::LoadBalancer': (properties, _placed, { traffic }) => balancerLines(properties, traffic),
+  'AWS::ElasticLoadBalancingV2::LoadBalancer': (properties, _placed, { traffic }) =>
+    loadBalancerLines(properties, traffic),
   'AWS::SecretsManager::Secret': ({ ReplicaRegions: replicas }) => [
     {
       group: 'secrets and keys',
       what: 'secret or replica',
-      quantity: 1 + items(replicas).length,
+      quantity: 1 + asArray(replicas).length,
       price: PRICES.secret,
     },
   ],
-  'AWS::KMS::Key': () => [one('secrets and keys', 'key', PRICES.key)],
-  'AWS::KMS::ReplicaKey': () => [one('secrets and keys', 'key', PRICES.key)],
-  'AWS::Route53::HostedZone': () => [one('names and health checks', 'hosted zone', PRICES.hostedZone)],
-  'AWS::Route53::HealthCheck': ({ HealthCheckConfig: config }) => healthCheckLines(members(config)),
+  'AWS::KMS::Key': () => [singleItem('secrets and keys', 'key', PRICES.key)],
+  'AWS::KMS::ReplicaKey': () => [singleItem('secrets and keys', 'key', PRICES.key)],
+  'AWS::Route53::HostedZone': () => [singleItem('names and health checks', 'hosted zone', PRICES.hostedZone)],
+  'AWS::Route53::HealthCheck': ({ HealthCheckConfig: config }) => healthCheckLines(asObject(config)),
   'AWS::WAFv2::WebACL': ({ Rules: rules }, _placed, { traffic }) => [
-    one('firewalls', 'web ACL', PRICES.firewall),
-    { group: 'firewalls', what: 'rule', quantity: items(rules).length, price: PRICES.firewallRule },
+    singleItem('firewalls', 'web ACL', PRICES.firewall),
+    { group: 'firewalls', what: 'rule', quantity: asArray(rules).length, price: PRICES.firewallRule },
     {
       group: 'firewalls',
       what: 'requests',
@@ -73,15 +74,15 @@ export const PRICED: Readonly<Record<string, Pricer>> = {
     {
       group: 'monitoring',
       what: 'alarm metric',
-      quantity: Math.max(1, items(metrics).filter((metric) => members(metric)['MetricStat'] !== undefined).length),
+      quantity: Math.max(1, asArray(metrics).filter((metric) => asObject(metric)['MetricStat'] !== undefined).length),
       price: PRICES.alarm,
     },
   ],
-  'AWS::CloudWatch::Dashboard': () => [one('monitoring', 'dashboard', PRICES.dashboard)],
-  'AWS::OpenSearchService::Domain': (properties) => searchLines(properties),
+  'AWS::CloudWatch::Dashboard': () => [singleItem('monitoring', 'dashboard', PRICES.dashboard)],
+  'AWS::OpenSearchService::Domain': (properties) => openSearchLines(properties),
   'AWS::Backup::BackupPlan': ({ BackupPlan: plan }, { stack }, { backedUpGib }) => {
-    const rules = items(members(plan)['BackupPlanRule']).map(members);
-    const copies = Math.max(0, ...rules.map((rule) => items(rule['CopyActions']).length));
+    const rules = asArray(asObject(plan)['BackupPlanRule']).map(asObject);
+    const copies = Math.max(0, ...rules.map((rule) => asArray(rule['CopyActions']).length));
     const gib = backedUpGib(stack.region) * BACKED_UP_SHARE;
     return [
       {
@@ -167,17 +168,17 @@ export const FREE: readonly string[] = [
 ];
 
 /** Prices a load balancer: the hourly charge, capacity units and, if public, one IP address per AZ. */
-function balancerLines(properties: Properties, traffic: Traffic): readonly CostLine[] {
+function loadBalancerLines(properties: Properties, traffic: Traffic): readonly CostLine[] {
   const { Type: type, Scheme: scheme, Subnets: subnets, SubnetMappings: mappings } = properties;
   const group = 'load balancers';
-  const zones = Math.max(items(subnets).length, items(mappings).length);
+  const zones = Math.max(asArray(subnets).length, asArray(mappings).length);
   const isPublic = scheme !== 'internal';
   // Services reuse connections; clients on the internet may open one for each request.
   const byConnections = isPublic ? traffic.requestsPerSecond / CONNECTIONS_PER_CAPACITY_UNIT : 0;
-  const units = Math.max(byConnections, traffic.gbAnHour);
+  const units = Math.max(byConnections, traffic.gbPerHour);
   const unit = type === 'network' ? PRICES.networkCapacityUnit : PRICES.applicationCapacityUnit;
   return [
-    one(group, type === 'network' ? 'network load balancer' : 'application load balancer', PRICES.loadBalancer),
+    singleItem(group, type === 'network' ? 'network load balancer' : 'application load balancer', PRICES.loadBalancer),
     { group, what: 'capacity unit', quantity: units, price: unit, assumed: true },
     ...(isPublic ? [{ group, what: 'public IP address', quantity: zones, price: PRICES.publicAddress }] : []),
   ];
@@ -193,7 +194,7 @@ function healthCheckLines(config: Properties): readonly CostLine[] {
   ];
   const group = 'names and health checks';
   return [
-    one(group, 'health check', PRICES.healthCheck),
+    singleItem(group, 'health check', PRICES.healthCheck),
     {
       group,
       what: 'health check option (HTTPS, 10 s interval)',
@@ -203,7 +204,7 @@ function healthCheckLines(config: Properties): readonly CostLine[] {
   ];
 }
 
-function searchLines({ ClusterConfig: cluster, EBSOptions: disks }: Properties): readonly CostLine[] {
+function openSearchLines({ ClusterConfig: cluster, EBSOptions: disks }: Properties): readonly CostLine[] {
   const group = 'search for logs';
   const {
     InstanceType: type,
@@ -211,18 +212,18 @@ function searchLines({ ClusterConfig: cluster, EBSOptions: disks }: Properties):
     DedicatedMasterEnabled: hasMasters,
     DedicatedMasterType: masterType,
     DedicatedMasterCount: masters = 0,
-  } = members(cluster);
+  } = asObject(cluster);
   const machines = [
     { type: String(type), quantity: Number(count) },
     ...(hasMasters === true ? [{ type: String(masterType), quantity: Number(masters) }] : []),
   ];
-  const quantity = Number(count) * Number(members(disks)['VolumeSize'] ?? 0);
+  const quantity = Number(count) * Number(asObject(disks)['VolumeSize'] ?? 0);
   return [
     ...machines.map((machine) => ({
       group,
       what: machine.type,
       quantity: machine.quantity,
-      price: SEARCH_MACHINES[machine.type] ?? UNKNOWN_PRICE,
+      price: OPENSEARCH_INSTANCE_PRICES[machine.type] ?? UNKNOWN_PRICE,
     })),
     { group, what: 'disks', quantity, price: PRICES.searchVolume },
   ];

@@ -3,14 +3,14 @@
 import type { CloudWatchClient, Metric, MetricAlarm } from '@aws-sdk/client-cloudwatch';
 import { bounded, using } from '../../app/operator/aws.ts';
 import { type AssembledStack, resourcesOf } from '../assembly.ts';
-import { type Check, eachOf, type Finding } from './finding.ts';
+import { type Check, checkEach, type Finding } from './finding.ts';
 import { findZoneCounts } from './zone-counts.ts';
 
 /**
  * Metrics that are published for as long as their resource exists. Others, such as error counts, are absent in a
  * healthy system.
  */
-const ALWAYS_SENT: readonly string[] = [
+const ALWAYS_PUBLISHED: readonly string[] = [
   'CPUUtilization',
   'CertificateDays',
   'ClusterStatus.red',
@@ -34,27 +34,27 @@ export const alarmsCheck: Check = {
   async run({ environment, stacks }) {
     const alarmed = stacks.filter((stack) => resourcesOf([stack], 'AWS::CloudWatch::Alarm').length > 0);
     const { CloudWatchClient } = (await import('@aws-sdk/client-cloudwatch')).default;
-    return eachOf(alarmed, {
+    return checkEach(alarmed, {
       subject: subjectOf,
       find: ({ region }) =>
         using(new CloudWatchClient({ region }), (client) =>
-          findAlarms(client, { region, prefix: `${environment.name} ${region} / ` }),
+          checkAlarms(client, { region, prefix: `${environment.name} ${region} / ` }),
         ),
     });
   },
 };
 
-async function findAlarms(
+async function checkAlarms(
   client: CloudWatchClient,
   { region, prefix }: { readonly region: string; readonly prefix: string },
 ): Promise<readonly Finding[]> {
   const subject = subjectOf({ region });
   const metrics = (await readAlarms(client, prefix)).flatMap(metricsOf);
   if (metrics.length === 0) return [{ subject, verdict: 'ok', detail: 'not deployed yet' }];
-  const watched = metrics.filter(({ MetricName: name = '' }) => ALWAYS_SENT.includes(name));
+  const watched = metrics.filter(({ MetricName: name = '' }) => ALWAYS_PUBLISHED.includes(name));
   const missing: Metric[] = [];
   // Sequential, to avoid API throttling.
-  for (const metric of watched) if (!(await isSent(client, metric))) missing.push(metric);
+  for (const metric of watched) if (!(await isPublished(client, metric))) missing.push(metric);
   const sent: Finding =
     missing.length === 0
       ? { subject, verdict: 'ok', detail: `${watched.length} metrics are published` }
@@ -76,7 +76,10 @@ function metricsOf({ Namespace, MetricName, Dimensions, Metrics = [] }: MetricAl
   return Metrics.flatMap(({ MetricStat: stat }) => stat?.Metric ?? []);
 }
 
-async function isSent(client: CloudWatchClient, { Namespace, MetricName, Dimensions = [] }: Metric): Promise<boolean> {
+async function isPublished(
+  client: CloudWatchClient,
+  { Namespace, MetricName, Dimensions = [] }: Metric,
+): Promise<boolean> {
   const { ListMetricsCommand } = (await import('@aws-sdk/client-cloudwatch')).default;
   const list = new ListMetricsCommand({
     Namespace,

@@ -2,21 +2,21 @@
 
 import type { BackupClient } from '@aws-sdk/client-backup';
 import { bounded, using } from '../../app/operator/aws.ts';
-import { items, members, resourcesOf, type StackResource } from '../assembly.ts';
-import { type Check, eachOf, type Finding } from './finding.ts';
+import { asArray, asObject, resourcesOf, type StackResource } from '../assembly.ts';
+import { type Check, checkEach, type Finding } from './finding.ts';
 
 export const backupsCheck: Check = {
   name: 'backups',
   async run({ stacks }) {
     const { BackupClient } = (await import('@aws-sdk/client-backup')).default;
-    return eachOf(resourcesOf(stacks, 'AWS::Backup::BackupPlan'), {
+    return checkEach(resourcesOf(stacks, 'AWS::Backup::BackupPlan'), {
       subject: subjectOf,
-      find: (plan) => using(new BackupClient({ region: plan.stack.region }), (client) => findBackups(client, plan)),
+      find: (plan) => using(new BackupClient({ region: plan.stack.region }), (client) => checkBackups(client, plan)),
     });
   },
 };
 
-async function findBackups(client: BackupClient, plan: StackResource): Promise<Finding> {
+async function checkBackups(client: BackupClient, plan: StackResource): Promise<Finding> {
   const subject = subjectOf(plan);
   const { region } = plan.stack;
   const { DescribeRegionSettingsCommand } = (await import('@aws-sdk/client-backup')).default;
@@ -34,15 +34,15 @@ async function findBackups(client: BackupClient, plan: StackResource): Promise<F
 
 /** Returns the regions that lack a destination vault, or none if the backup plan is not deployed yet. */
 async function missingVaults({ stack, resource }: StackResource): Promise<readonly string[]> {
-  const rules = items(members(resource.Properties?.['BackupPlan'])['BackupPlanRule']).map(members);
+  const rules = asArray(asObject(resource.Properties?.['BackupPlan'])['BackupPlanRule']).map(asObject);
   const targets = rules
-    .flatMap((rule) => items(rule['CopyActions']))
-    .map((copy) => String(members(copy)['DestinationBackupVaultArn']));
+    .flatMap((rule) => asArray(rule['CopyActions']))
+    .map((copy) => String(asObject(copy)['DestinationBackupVaultArn']));
   const names = resourcesOf([stack], 'AWS::Backup::BackupVault').map((vault) =>
     String(vault.resource.Properties?.['BackupVaultName']),
   );
-  const standing = await Promise.all(names.map((name) => hasVault(stack.region, name)));
-  if (!standing.includes(true)) return [];
+  const exists = await Promise.all(names.map((name) => hasVault(stack.region, name)));
+  if (!exists.includes(true)) return [];
   const missing: string[] = [];
   for (const target of new Set(targets)) {
     const [, , , region = '', , , name = ''] = target.split(':');

@@ -2,10 +2,10 @@
 
 import { bounded, using } from '../../app/operator/aws.ts';
 import type { AssembledStack } from '../assembly.ts';
-import { isAbsent } from '../deployed-stack.ts';
-import { type Check, eachOf, type Finding, regionsOf } from './finding.ts';
+import { isStackNotFound } from '../deployed-stack.ts';
+import { type Check, checkEach, type Finding, regionsOf } from './finding.ts';
 
-const EVERYTHING = 'AdministratorAccess';
+const ADMIN_POLICY = 'AdministratorAccess';
 /** The CDK's default bootstrap stack, which earlier releases used. `cdk.json` now names a dedicated stack. */
 const DEFAULT_TOOLKIT_STACK = 'CDKToolkit';
 
@@ -13,7 +13,7 @@ export const bootstrapCheck: Check = {
   name: 'bootstrap',
   async run({ stacks }) {
     const regions = regionsOf(stacks).map((region) => stacks.filter((stack) => stack.region === region));
-    return eachOf(regions, { subject: ([stack]) => `bootstrap ${stack?.region}`, find: findBootstrap });
+    return checkEach(regions, { subject: ([stack]) => `bootstrap ${stack?.region}`, find: checkBootstrap });
   },
 };
 
@@ -23,7 +23,7 @@ export function bootstrapCommand(account: string, region: string): string {
   return `npx cdk bootstrap aws://${account}/${region} --termination-protection --cloudformation-execution-policies ${policy}`;
 }
 
-async function findBootstrap(stacks: readonly AssembledStack[]): Promise<readonly Finding[]> {
+async function checkBootstrap(stacks: readonly AssembledStack[]): Promise<readonly Finding[]> {
   const [{ account, region, bootstrap, executionRoleArn } = {}] = stacks;
   const subject = `bootstrap ${region}`;
   if (region === undefined || bootstrap === undefined || executionRoleArn === undefined) {
@@ -44,8 +44,8 @@ async function findBootstrap(stacks: readonly AssembledStack[]): Promise<readonl
     return [{ subject, verdict: 'fault', detail, remedy }];
   }
   const policies = await readPolicies(executionRoleArn.slice(executionRoleArn.lastIndexOf('/') + 1));
-  if (policies.length === 0 || policies.includes(EVERYTHING)) {
-    const has = policies.length === 0 ? 'no policy' : EVERYTHING;
+  if (policies.length === 0 || policies.includes(ADMIN_POLICY)) {
+    const has = policies.length === 0 ? 'no policy' : ADMIN_POLICY;
     return [
       {
         subject,
@@ -70,7 +70,7 @@ async function isInDefaultStack(region: string, versionParameter: string): Promi
       const qualifier = stack?.Parameters?.find(({ ParameterKey: key }) => key === 'Qualifier')?.ParameterValue;
       return versionParameter === `/cdk-bootstrap/${qualifier}/version`;
     } catch (error) {
-      if (isAbsent(error)) return false;
+      if (isStackNotFound(error)) return false;
       throw error;
     }
   });

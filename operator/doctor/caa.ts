@@ -1,8 +1,8 @@
 /** Checks that CAA records (RFC 8659) let our CAs issue certificates. Otherwise a deploy fails late, or Caddy never gets a certificate. */
 
 import type { CaaRecord } from 'node:dns';
-import { items, resourcesOf } from '../assembly.ts';
-import { type Examination, eachOf, type Finding, type ResolveCaa } from './finding.ts';
+import { asArray, resourcesOf } from '../assembly.ts';
+import { type CheckContext, checkEach, type Finding, type ResolveCaa } from './finding.ts';
 
 interface Issuer {
   readonly name: string;
@@ -21,16 +21,16 @@ const KNOWN_TAGS: readonly string[] = ['issue', 'issuewild', 'issuemail', 'iodef
 
 /** @returns a finding for each name that has a problem, or one for all names. */
 export async function findCaa(
-  { environment, stacks }: Pick<Examination, 'environment' | 'stacks'>,
+  { environment, stacks }: Pick<CheckContext, 'environment' | 'stacks'>,
   resolveCaa: ResolveCaa,
 ): Promise<readonly Finding[]> {
   const isBox = 'oneMachine' in environment.shape;
   const issuer = isBox ? LETS_ENCRYPT : ACM;
   const ofAcm = resourcesOf(stacks, 'AWS::CertificateManager::Certificate').flatMap(({ resource: { Properties } }) =>
-    [Properties?.['DomainName'], ...items(Properties?.['SubjectAlternativeNames'])].map(String),
+    [Properties?.['DomainName'], ...asArray(Properties?.['SubjectAlternativeNames'])].map(String),
   );
   const names = isBox ? [environment.accountsName, environment.tokensName] : [...new Set(ofAcm)].sort();
-  const problems = await eachOf(names, {
+  const problems = await checkEach(names, {
     subject: (name) => `CAA ${name}`,
     find: async (name) => problemsOf(await relevantRecords(name, resolveCaa), issuer),
   });

@@ -3,11 +3,11 @@
  * them, Cassandra accepts no connections and logs queue up on each instance.
  */
 
-import { authoritySchema, endOf, isAuthority } from '../keys/authority.ts';
-import { dayOf, daysUntil, hasCertificates, readCertificateLife } from '../keys/certificates.ts';
+import { caExpiresAt, caSecretSchema, isCaSecret } from '../keys/authority.ts';
+import { daysUntil, formatDate, hasCertificates, readCertificateValidity } from '../keys/certificates.ts';
 import { type DeclaredSecret, declaredSecrets } from '../keys/declared-secrets.ts';
 import { openSecretStore, type SecretStore } from '../keys/secret-store.ts';
-import { type Check, eachOf, type Finding } from './finding.ts';
+import { type Check, checkEach, type Finding } from './finding.ts';
 
 /**
  * Same threshold as the alarm. Instances load a new certificate within about a day; the rest is time for the operator
@@ -16,18 +16,18 @@ import { type Check, eachOf, type Finding } from './finding.ts';
 const DAYS_LEFT_MIN = 60;
 
 /** A CA must outlive the two-year certificates that it issues, and rotating a CA takes several days. */
-const AUTHORITY_DAYS_LEFT_MIN = 730 + DAYS_LEFT_MIN;
+const CA_DAYS_LEFT_MIN = 730 + DAYS_LEFT_MIN;
 
 export const certificatesCheck: Check = {
   name: 'certificates',
   async run({ environment }) {
-    const secrets = declaredSecrets(environment).filter((secret) => hasCertificates(secret) || isAuthority(secret));
+    const secrets = declaredSecrets(environment).filter((secret) => hasCertificates(secret) || isCaSecret(secret));
     if (secrets.length === 0) return [];
     const store = await openSecretStore();
     try {
-      return await eachOf(secrets, {
+      return await checkEach(secrets, {
         subject: subjectOf,
-        find: (secret) => findCertificate(secret, { store, environment: environment.name, now: Date.now() }),
+        find: (secret) => checkCertificate(secret, { store, environment: environment.name, now: Date.now() }),
       });
     } finally {
       store.close();
@@ -35,7 +35,7 @@ export const certificatesCheck: Check = {
   },
 };
 
-async function findCertificate(
+async function checkCertificate(
   secret: DeclaredSecret,
   { store, environment, now }: { readonly store: SecretStore; readonly environment: string; readonly now: number },
 ): Promise<Finding> {
@@ -48,24 +48,25 @@ async function findCertificate(
   if (state.currentVersion === undefined) {
     return { subject, verdict: 'fault', detail: 'is missing', remedy: `npx picl-idp keys init ${environment}` };
   }
-  if (isAuthority(secret)) return findAuthority(secret, { store, environment, now });
-  const { until } = await readCertificateLife(secret, store);
+  if (isCaSecret(secret)) return checkCa(secret, { store, environment, now });
+  const { until } = await readCertificateValidity(secret, store);
   const daysLeft = daysUntil(until, now);
-  if (daysLeft >= DAYS_LEFT_MIN) return { subject, verdict: 'ok', detail: `valid until ${dayOf(until)}` };
-  const detail = daysLeft < 0 ? `expired on ${dayOf(until)}` : `expires on ${dayOf(until)}, in ${daysLeft} days`;
+  if (daysLeft >= DAYS_LEFT_MIN) return { subject, verdict: 'ok', detail: `valid until ${formatDate(until)}` };
+  const detail =
+    daysLeft < 0 ? `expired on ${formatDate(until)}` : `expires on ${formatDate(until)}, in ${daysLeft} days`;
   return { subject, verdict: 'fault', detail, remedy: `npx picl-idp keys renew ${environment}` };
 }
 
-async function findAuthority(
+async function checkCa(
   secret: DeclaredSecret,
   { store, environment, now }: { readonly store: SecretStore; readonly environment: string; readonly now: number },
 ): Promise<Finding> {
-  const until = endOf(await store.read(secret, authoritySchema));
-  const found = { subject: subjectOf(secret), detail: `valid until ${dayOf(until)}` };
-  if (daysUntil(until, now) >= AUTHORITY_DAYS_LEFT_MIN) return { ...found, verdict: 'ok' };
+  const until = caExpiresAt(await store.read(secret, caSecretSchema));
+  const found = { subject: subjectOf(secret), detail: `valid until ${formatDate(until)}` };
+  if (daysUntil(until, now) >= CA_DAYS_LEFT_MIN) return { ...found, verdict: 'ok' };
   return { ...found, verdict: 'fault', remedy: `npx picl-idp keys authorities prepare ${environment}` };
 }
 
 function subjectOf(secret: DeclaredSecret): string {
-  return `${isAuthority(secret) ? 'authority' : 'certificate'} ${secret.name}`;
+  return `${isCaSecret(secret) ? 'authority' : 'certificate'} ${secret.name}`;
 }

@@ -22,7 +22,7 @@ export function doctorCommand(): Command {
         import('./examine.ts'),
         import('../../regions/environments.ts'),
       ]);
-      const one = environment === undefined ? undefined : loadEnvironment(environment);
-      process.exitCode = await examine(one, options, { output: console, resolveNs });
+      const loaded = environment === undefined ? undefined : loadEnvironment(environment);
+      process.exitCode = await examine(loaded, options, { output: console, resolveNs });
     });
 }

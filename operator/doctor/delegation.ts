@@ -3,10 +3,10 @@
 import { resolveCaa } from 'node:dns/promises';
 import { bounded, using } from '../../app/operator/aws.ts';
 import { findCaa } from './caa.ts';
-import { type Check, type Examination, eachOf, type Finding } from './finding.ts';
+import { type Check, type CheckContext, checkEach, type Finding } from './finding.ts';
 
 /** DNS error codes that mean the record does not exist. */
-const NOTHING_THERE: readonly string[] = ['ENOTFOUND', 'ENODATA'];
+const NO_RECORD_CODES: readonly string[] = ['ENOTFOUND', 'ENODATA'];
 
 export const delegationCheck: Check = {
   name: 'public zone',
@@ -17,9 +17,9 @@ export const delegationCheck: Check = {
     } = examination;
     // Internal DNS names are subdomains of the zone name.
     const names = [publicZone.name, accountsName, tokensName];
-    const zone = await eachOf([publicZone.id], {
+    const zone = await checkEach([publicZone.id], {
       subject: subjectOf,
-      find: (id) => findZone(id, { names, resolveNs }),
+      find: (id) => checkZone(id, { names, resolveNs }),
     });
     // Until the zone is delegated, public DNS does not show the CAA records that a CA will see.
     if (zone.some(({ verdict }) => verdict !== 'ok')) return zone;
@@ -27,9 +27,9 @@ export const delegationCheck: Check = {
   },
 };
 
-async function findZone(
+async function checkZone(
   id: string,
-  { names, resolveNs }: { names: readonly string[]; resolveNs: Examination['resolveNs'] },
+  { names, resolveNs }: { names: readonly string[]; resolveNs: CheckContext['resolveNs'] },
 ): Promise<Finding> {
   const subject = subjectOf(id);
   const zone = await readZone(id);
@@ -44,18 +44,21 @@ async function findZone(
     const detail = `is ${name}, which does not contain ${outside.join(', ')}`;
     return { subject, verdict: 'fault', detail, remedy: 'correct the hosted zone id in the configuration' };
   }
-  const asked = (await serversInTheWorld(name, resolveNs)).map(plainName).sort();
-  if (asked.join() === servers.join()) return { subject, verdict: 'ok', detail: `${name} is delegated` };
-  const detail = `${name} is delegated to ${asked.join(', ') || 'no name servers'}, expected ${servers.join(', ')}`;
+  const delegated = (await resolvePublicNameServers(name, resolveNs)).map(normalizeDnsName).sort();
+  if (delegated.join() === servers.join()) return { subject, verdict: 'ok', detail: `${name} is delegated` };
+  const detail = `${name} is delegated to ${delegated.join(', ') || 'no name servers'}, expected ${servers.join(', ')}`;
   const remedy = `at the parent zone or the registrar of ${name}, set NS records to ${servers.join(', ')}`;
   return { subject, verdict: 'fault', detail, remedy };
 }
 
-async function serversInTheWorld(name: string, resolveNs: Examination['resolveNs']): Promise<readonly string[]> {
+async function resolvePublicNameServers(
+  name: string,
+  resolveNs: CheckContext['resolveNs'],
+): Promise<readonly string[]> {
   try {
     return await resolveNs(name);
   } catch (error) {
-    if (error instanceof Error && 'code' in error && NOTHING_THERE.includes(String(error.code))) return [];
+    if (error instanceof Error && 'code' in error && NO_RECORD_CODES.includes(String(error.code))) return [];
     throw error;
   }
 }
@@ -67,8 +70,8 @@ async function readZone(id: string): Promise<{ name: string; servers: readonly s
     try {
       const found = await client.send(new GetHostedZoneCommand({ Id: id }), bounded());
       if (found.HostedZone?.Config?.PrivateZone === true) return undefined;
-      const servers = (found.DelegationSet?.NameServers ?? []).map(plainName).sort();
-      return { name: plainName(found.HostedZone?.Name ?? ''), servers };
+      const servers = (found.DelegationSet?.NameServers ?? []).map(normalizeDnsName).sort();
+      return { name: normalizeDnsName(found.HostedZone?.Name ?? ''), servers };
     } catch (error) {
       if (error instanceof NoSuchHostedZone) return undefined;
       throw error;
@@ -76,7 +79,7 @@ async function readZone(id: string): Promise<{ name: string; servers: readonly s
   });
 }
 
-function plainName(name: string): string {
+function normalizeDnsName(name: string): string {
   return name.toLowerCase().replace(/\.$/, '');
 }
 

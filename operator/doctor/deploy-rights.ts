@@ -3,7 +3,7 @@
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import { bounded, using } from '../../app/operator/aws.ts';
 import { resourcesOf } from '../assembly.ts';
-import { type Check, eachOf, type Finding } from './finding.ts';
+import { type Check, checkEach, type Finding } from './finding.ts';
 
 interface Statement {
   readonly Effect: string;
@@ -12,34 +12,37 @@ interface Statement {
 
 const SUBJECT = 'rights of CloudFormation';
 
-export const deployRightsCheck: Check = {
+export const deployPermissionsCheck: Check = {
   name: SUBJECT,
   async run({ stacks }) {
     const [first] = stacks.filter(({ executionRoleArn }) => executionRoleArn !== undefined);
     if (first?.executionRoleArn === undefined) return [];
     const role = first.executionRoleArn.slice(first.executionRoleArn.lastIndexOf('/') + 1);
     const types = [...new Set(resourcesOf(stacks).map(({ resource }) => resource.Type))].sort();
-    return eachOf([role], { subject: () => SUBJECT, find: () => findRefused(role, { region: first.region, types }) });
+    return checkEach([role], {
+      subject: () => SUBJECT,
+      find: () => checkPermissions(role, { region: first.region, types }),
+    });
   },
 };
 
 /** The schemas list more actions than a deploy needs, so a missing action is inconclusive rather than a failure. */
-async function findRefused(
+async function checkPermissions(
   role: string,
   { region, types }: { readonly region: string; readonly types: readonly string[] },
 ): Promise<Finding> {
   const statements = await readStatements(role);
   const { CloudFormationClient } = (await import('@aws-sdk/client-cloudformation')).default;
   return using(new CloudFormationClient({ region }), async (client): Promise<Finding> => {
-    const refused: string[] = [];
+    const denied: string[] = [];
     // Sequential, to avoid API throttling.
     for (const type of types) {
       const actions = (await listedActions(client, type)).filter((action) => !isAllowed(statements, action));
-      if (actions.length > 0) refused.push(`${type} (${actions.join(', ')})`);
+      if (actions.length > 0) denied.push(`${type} (${actions.join(', ')})`);
     }
-    if (refused.length === 0)
+    if (denied.length === 0)
       return { subject: SUBJECT, verdict: 'ok', detail: `sufficient for ${types.length} resource types` };
-    const detail = `the execution role lacks permissions that may be needed for ${refused.join(', ')}`;
+    const detail = `the execution role lacks permissions that may be needed for ${denied.join(', ')}`;
     return { subject: SUBJECT, verdict: 'cannot-tell', detail };
   });
 }

@@ -1,6 +1,6 @@
 /** Runs all `picl-idp doctor` checks and prints the findings as text or JSON. */
 
-import { type Endpoint, EXIT_FAULT, EXIT_OK, type Output } from '../../app/operator/options.ts';
+import { type Endpoint, EXIT_FAILURE, EXIT_OK, type Output } from '../../app/operator/options.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { requireAccount, WrongAccount } from '../account.ts';
@@ -12,17 +12,17 @@ import { backupsCheck } from './backups.ts';
 import { bootstrapCheck } from './bootstrap.ts';
 import { certificatesCheck } from './certificates.ts';
 import { delegationCheck } from './delegation.ts';
-import { deployRightsCheck } from './deploy-rights.ts';
-import { type Check, cannotTell, type Examination, type Finding, type Verdict } from './finding.ts';
+import { deployPermissionsCheck } from './deploy-rights.ts';
+import { type Check, type CheckContext, type Finding, inconclusive, type Verdict } from './finding.ts';
 import { healthChecksCheck } from './health-checks.ts';
-import { leftOverCheck } from './left-over.ts';
+import { orphanedResourcesCheck } from './left-over.ts';
 import { linkedRolesCheck } from './linked-roles.ts';
 import { mailCheck } from './mail.ts';
 import { mailIdentityCheck } from './mail-identity.ts';
 import { nameConflictsCheck } from './name-conflicts.ts';
 import { quotasCheck } from './quotas.ts';
 import { regionFactsCheck } from './region-facts.ts';
-import { findRing, ringCheck } from './ring.ts';
+import { cassandraCheck, checkCassandra } from './ring.ts';
 import { sharedImagesCheck } from './shared-images.ts';
 
 export interface DoctorOptions extends TemplatesOptions {
@@ -33,7 +33,7 @@ export interface DoctorOptions extends TemplatesOptions {
 
 const CHECKS: readonly Check[] = [
   bootstrapCheck,
-  deployRightsCheck,
+  deployPermissionsCheck,
   linkedRolesCheck,
   sharedImagesCheck,
   delegationCheck,
@@ -41,13 +41,13 @@ const CHECKS: readonly Check[] = [
   mailIdentityCheck,
   quotasCheck,
   regionFactsCheck,
-  leftOverCheck,
+  orphanedResourcesCheck,
   nameConflictsCheck,
   backupsCheck,
   healthChecksCheck,
   alarmsCheck,
   certificatesCheck,
-  ringCheck,
+  cassandraCheck,
 ];
 
 const VERDICT_TEXTS: Readonly<Record<Verdict, string>> = { ok: 'ok', fault: 'FAULT', 'cannot-tell': 'unknown' };
@@ -60,16 +60,16 @@ const VERDICT_WIDTH = 13;
 export async function examine(
   environment: Environment | undefined,
   { assembly, fix, json, ring, contact }: DoctorOptions,
-  { output, ...resolvers }: { output: Output } & Pick<Examination, 'resolveNs' | 'resolveCaa'>,
+  { output, ...resolvers }: { output: Output } & Pick<CheckContext, 'resolveNs' | 'resolveCaa'>,
 ): Promise<number> {
   if (environment === undefined || ring !== undefined) {
     const target = await openTarget({ environment: environment?.name, ring, contact });
-    return printFindings(target.plan.name, await findRing(target), { json, output });
+    return printFindings(target.plan.name, await checkCassandra(target), { json, output });
   }
   const all = readAssembly(assembly);
   const stacks = stacksOf(all, environment.name);
   const releaseStacks = all.filter((stack) => stack.environment === undefined && stack.account === environment.account);
-  const findings = await findAll({ environment, stacks, releaseStacks, fix, contact, ...resolvers });
+  const findings = await runChecks({ environment, stacks, releaseStacks, fix, contact, ...resolvers });
   return printFindings(environment.name, findings, { json, output });
 }
 
@@ -81,22 +81,22 @@ function printFindings(
   const faults = findings.filter(({ verdict }) => verdict === 'fault').length;
   if (json) output.log(JSON.stringify({ environment, faults, findings }));
   else for (const line of textLines(environment, findings)) output.log(line);
-  return faults === 0 ? EXIT_OK : EXIT_FAULT;
+  return faults === 0 ? EXIT_OK : EXIT_FAILURE;
 }
 
-async function findAll(examination: Examination): Promise<readonly Finding[]> {
-  const credentials = await findCredentials(examination);
+async function runChecks(context: CheckContext): Promise<readonly Finding[]> {
+  const credentials = await checkCredentials(context);
   // Results from the wrong account would be meaningless, and `--fix` must not change that account.
   if (credentials.verdict !== 'ok') return [credentials];
   const found: Finding[] = [];
   // Sequential, to avoid API throttling.
   for (const check of CHECKS) {
-    found.push(...(await check.run(examination).catch((error: unknown) => [cannotTell(check.name, error)])));
+    found.push(...(await check.run(context).catch((error: unknown) => [inconclusive(check.name, error)])));
   }
   return [credentials, ...found];
 }
 
-async function findCredentials({ environment }: Examination): Promise<Finding> {
+async function checkCredentials({ environment }: CheckContext): Promise<Finding> {
   const subject = 'credentials';
   const { account } = environment;
   try {

@@ -21,7 +21,7 @@ export interface Finding {
 
 export type ResolveCaa = (name: string) => Promise<readonly CaaRecord[]>;
 
-export interface Examination {
+export interface CheckContext {
   readonly environment: Environment;
   /** The environment's stacks, as synthesized. */
   readonly stacks: readonly AssembledStack[];
@@ -40,7 +40,7 @@ export interface Examination {
 /** One check of `picl-idp doctor`. An error that it throws becomes a finding with the verdict `cannot-tell`. */
 export interface Check {
   readonly name: string;
-  run(examination: Examination): Promise<readonly Finding[]>;
+  run(context: CheckContext): Promise<readonly Finding[]>;
 }
 
 /** The regions of an environment, in the order of its stacks. */
@@ -49,19 +49,19 @@ export function regionsOf(stacks: readonly AssembledStack[]): readonly string[] 
 }
 
 /** Checks each item concurrently. An error becomes a `cannot-tell` finding for that item only. */
-export async function eachOf<Thing>(
-  things: readonly Thing[],
+export async function checkEach<Item>(
+  targets: readonly Item[],
   {
     subject,
     find,
-  }: { subject: (thing: Thing) => string; find: (thing: Thing) => Promise<Finding | readonly Finding[]> },
+  }: { subject: (target: Item) => string; find: (target: Item) => Promise<Finding | readonly Finding[]> },
 ): Promise<readonly Finding[]> {
   const found = await Promise.all(
-    things.map((thing) => find(thing).catch((error: unknown) => cannotTell(subject(thing), error))),
+    targets.map((target) => find(target).catch((error: unknown) => inconclusive(subject(target), error))),
   );
   return found.flat();
 }
 
-export function cannotTell(subject: string, error: unknown): Finding {
+export function inconclusive(subject: string, error: unknown): Finding {
   return { subject, verdict: 'cannot-tell', detail: awsErrorText(error) };
 }

@@ -7,7 +7,7 @@ import type { Route53Client } from '@aws-sdk/client-route-53';
 import { bounded, using } from '../../app/operator/aws.ts';
 import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { physicalIds } from '../deployed-stack.ts';
-import { type Check, eachOf, type Finding } from './finding.ts';
+import { type Check, checkEach, type Finding } from './finding.ts';
 
 export const healthChecksCheck: Check = {
   name: 'health checks',
@@ -16,7 +16,7 @@ export const healthChecksCheck: Check = {
     const { Route53Client } = (await import('@aws-sdk/client-route-53')).default;
     // Route 53 is a global service.
     return using(new Route53Client({ region: 'us-east-1' }), (client) =>
-      eachOf(edges, { subject: subjectOf, find: (edge) => findInverted(client, edge) }),
+      checkEach(edges, { subject: subjectOf, find: (edge) => findInverted(client, edge) }),
     );
   },
 };

@@ -5,20 +5,20 @@ import { bounded, using } from '../../app/operator/aws.ts';
 import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { physicalIds } from '../deployed-stack.ts';
 import { findGuardDuty } from '../guardduty.ts';
-import { logGroupNames, standingLogGroups } from '../log-groups.ts';
-import { type Check, eachOf, type Finding } from './finding.ts';
+import { existingLogGroups, logGroupNames } from '../log-groups.ts';
+import { type Check, checkEach, type Finding } from './finding.ts';
 
 /** Resource types with fixed names. Creation fails if the name is already in use. */
 const FIXED_NAMES = ['AWS::Logs::LogGroup', 'AWS::ImageBuilder::Component'];
 
-export const leftOverCheck: Check = {
+export const orphanedResourcesCheck: Check = {
   name: 'what is left over',
   async run({ stacks }) {
     const named = stacks.filter((stack) => resourcesOf([stack], ...FIXED_NAMES).length > 0);
     const networks = stacks.filter((stack) => resourcesOf([stack], 'AWS::EC2::VPC').length > 0);
     return [
-      ...(await eachOf(named, { subject: namesSubject, find: findTakenNames })),
-      ...(await eachOf(networks, { subject: networkSubject, find: findWatchedNetworks })),
+      ...(await checkEach(named, { subject: namesSubject, find: findTakenNames })),
+      ...(await checkEach(networks, { subject: networkSubject, find: checkGuardDutyResources })),
     ];
   },
 };
@@ -32,20 +32,20 @@ async function findTakenNames(stack: AssembledStack): Promise<Finding> {
   return { subject, verdict: 'fault', detail, remedy: taken.map(({ remedy }) => remedy).join(' && ') };
 }
 
-interface Taken {
+interface NameConflict {
   readonly name: string;
   readonly remedy: string;
 }
 
 /** A late write by an AWS service can recreate a log group after its stack has deleted it. */
-async function takenLogGroups(stack: AssembledStack, own: readonly string[]): Promise<readonly Taken[]> {
+async function takenLogGroups(stack: AssembledStack, own: readonly string[]): Promise<readonly NameConflict[]> {
   const { CloudWatchLogsClient } = (await import('@aws-sdk/client-cloudwatch-logs')).default;
   const { region } = stack;
   return using(new CloudWatchLogsClient({ region }), async (client) => {
     // Names with a per-stack suffix cannot conflict.
     const names = logGroupNames([stack]).filter(({ isWhole }) => isWhole);
-    const standing = (await Promise.all(names.map((name) => standingLogGroups(client, name)))).flat();
-    return standing
+    const existing = (await Promise.all(names.map((name) => existingLogGroups(client, name)))).flat();
+    return existing
       .filter((name) => !own.includes(name))
       .map((name) => ({ name, remedy: `aws logs delete-log-group --region ${region} --log-group-name ${name}` }));
   });
@@ -54,7 +54,7 @@ async function takenLogGroups(stack: AssembledStack, own: readonly string[]): Pr
 /**
  * Image Builder keeps a component while a recipe refers to it, and rejects a duplicate with the same name and content.
  */
-async function takenComponents(stack: AssembledStack, own: readonly string[]): Promise<readonly Taken[]> {
+async function takenComponents(stack: AssembledStack, own: readonly string[]): Promise<readonly NameConflict[]> {
   const names = resourcesOf([stack], 'AWS::ImageBuilder::Component').map(({ resource }) =>
     String(resource.Properties?.['Name']),
   );
@@ -84,7 +84,7 @@ async function takenComponents(stack: AssembledStack, own: readonly string[]): P
  * Finds GuardDuty resources in the VPCs of stacks without termination protection. They count as orphaned only once the
  * VPC has no instances.
  */
-async function findWatchedNetworks(stack: AssembledStack): Promise<readonly Finding[]> {
+async function checkGuardDutyResources(stack: AssembledStack): Promise<readonly Finding[]> {
   const ids = await idsOf(stack);
   const networks = resourcesOf([stack], 'AWS::EC2::VPC').flatMap(({ id }) => ids.get(id) ?? []);
   if (stack.terminationProtection || networks.length === 0) return [];
@@ -94,7 +94,7 @@ async function findWatchedNetworks(stack: AssembledStack): Promise<readonly Find
     const found = parts.flatMap(({ endpointIds, groupIds }) => [...endpointIds, ...groupIds]);
     const subject = networkSubject(stack);
     if (found.length === 0) return [{ subject, verdict: 'ok', detail: 'can be deleted with its stack' }];
-    if (await hasMachines(client, networks)) {
+    if (await hasInstances(client, networks)) {
       const watched = 'GuardDuty monitors its instances; `npm run destroy` removes the GuardDuty resources';
       return [{ subject, verdict: 'ok', detail: watched }];
     }
@@ -103,7 +103,7 @@ async function findWatchedNetworks(stack: AssembledStack): Promise<readonly Find
   });
 }
 
-async function hasMachines(client: EC2Client, networks: readonly string[]): Promise<boolean> {
+async function hasInstances(client: EC2Client, networks: readonly string[]): Promise<boolean> {
   const { DescribeInstancesCommand } = (await import('@aws-sdk/client-ec2')).default;
   const filters = [
     { Name: 'vpc-id', Values: [...networks] },

@@ -4,7 +4,7 @@
 
 import { bounded, using } from '../../app/operator/aws.ts';
 import { resourcesOf } from '../assembly.ts';
-import { type Check, eachOf, type Finding } from './finding.ts';
+import { type Check, checkEach, type Finding } from './finding.ts';
 
 /** Maps each service to the resource types that need its role. */
 const SERVICES: Readonly<Record<string, readonly string[]>> = {
@@ -21,7 +21,7 @@ export const linkedRolesCheck: Check = {
     const needed = Object.entries(SERVICES).filter(([, types]) => resourcesOf(stacks, ...types).length > 0);
     const { default: iam } = await import('@aws-sdk/client-iam');
     return using(new iam.IAMClient({ region: 'us-east-1' }), (client) =>
-      eachOf(needed, {
+      checkEach(needed, {
         subject: ([service]) => subjectOf(service),
         find: async ([service]): Promise<Finding> => {
           const subject = subjectOf(service);

@@ -4,13 +4,16 @@ import type { GetEmailIdentityResponse } from '@aws-sdk/client-sesv2';
 import { bounded, using } from '../../app/operator/aws.ts';
 import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { physicalIds } from '../deployed-stack.ts';
-import { type Check, eachOf, type Finding } from './finding.ts';
+import { type Check, checkEach, type Finding } from './finding.ts';
 
 export const mailIdentityCheck: Check = {
   name: 'SES identity',
   async run({ environment, stacks }) {
     const sending = stacks.filter((stack) => resourcesOf([stack], 'AWS::SES::ConfigurationSet').length > 0);
-    return eachOf(sending, { subject: subjectOf, find: (stack) => findIdentity(stack, environment.publicZone.name) });
+    return checkEach(sending, {
+      subject: subjectOf,
+      find: (stack) => findIdentity(stack, environment.publicZone.name),
+    });
   },
 };
 

@@ -2,14 +2,14 @@
 
 import { bounded, using } from '../../app/operator/aws.ts';
 import { servingRegions } from '../../regions/derived.ts';
-import { type Check, eachOf, type Finding } from './finding.ts';
+import { type Check, checkEach, type Finding } from './finding.ts';
 
 export const mailCheck: Check = {
   name: 'mail',
   async run({ environment }) {
     const sending = environment.mail.via === 'ses' ? servingRegions(environment).map(({ name }) => name) : [];
     const { GetAccountCommand, SESv2Client } = (await import('@aws-sdk/client-sesv2')).default;
-    return eachOf(sending, {
+    return checkEach(sending, {
       subject: subjectOf,
       find: (region) =>
         using(new SESv2Client({ region }), async (client): Promise<Finding> => {

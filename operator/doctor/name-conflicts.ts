@@ -3,7 +3,7 @@
 import { using } from '../../app/operator/aws.ts';
 import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { physicalIds } from '../deployed-stack.ts';
-import { type Check, cannotTell, eachOf, type Finding, regionsOf } from './finding.ts';
+import { type Check, checkEach, type Finding, inconclusive, regionsOf } from './finding.ts';
 import { NAME_LOOKUPS } from './name-lookups.ts';
 
 const RENAME = 'delete it if nothing uses it; otherwise give the environment another name or account';
@@ -12,7 +12,7 @@ export const nameConflictsCheck: Check = {
   name: 'name conflicts',
   async run({ stacks: own, releaseStacks = [] }) {
     const stacks = [...own, ...releaseStacks];
-    return eachOf(regionsOf(stacks), {
+    return checkEach(regionsOf(stacks), {
       subject: subjectOf,
       find: (region) =>
         findInRegion(
@@ -60,7 +60,7 @@ async function findForeignResources(
       const detail = `the ${lookup.kind} ${name} exists and does not belong to ${stack.name}, whose deploy would fail`;
       findings.push({ subject, verdict: 'fault', detail, remedy: lookup.remedy ?? RENAME });
     } catch (error) {
-      findings.push(cannotTell(`${subject}: ${lookup.kind} ${name}`, error));
+      findings.push(inconclusive(`${subject}: ${lookup.kind} ${name}`, error));
     }
   }
   return findings;

@@ -3,8 +3,8 @@
 import type { _InstanceType, EC2Client } from '@aws-sdk/client-ec2';
 import { bounded, using } from '../../app/operator/aws.ts';
 import { type AssembledStack, resourcesOf } from '../assembly.ts';
-import { type MachineGroup, machineGroups } from '../machines.ts';
-import { type Check, eachOf, type Finding, regionsOf } from './finding.ts';
+import { type InstanceGroup, instanceGroups } from '../machines.ts';
+import { type Check, checkEach, type Finding, regionsOf } from './finding.ts';
 
 interface Quota {
   readonly what: string;
@@ -12,12 +12,12 @@ interface Quota {
   readonly code: string;
   /** A substring of the quota's AWS name, used to detect a wrong quota code. */
   readonly called: string;
-  needed(parts: QuotaParts): Promise<number>;
+  needed(context: QuotaContext): Promise<number>;
   /** Returns the usage by resources outside this environment. */
-  used(parts: QuotaParts): Promise<number>;
+  used(context: QuotaContext): Promise<number>;
 }
 
-interface QuotaParts {
+interface QuotaContext {
   readonly client: EC2Client;
   readonly stacks: readonly AssembledStack[];
   /** The environment name, as in resource tags. */
@@ -28,7 +28,7 @@ const ENVIRONMENT_TAG = 'picl-idp:environment';
 const PAGES_MAX = 20;
 const PAGE_ITEMS = 500;
 /** Instance families that count toward the On-Demand Standard vCPU quota. */
-const STANDARD_MACHINE = /^[acdhimrtz]\d/;
+const STANDARD_INSTANCE_FAMILY = /^[acdhimrtz]\d/;
 
 /** The quota codes were written from memory, so each is verified against the name that AWS returns. */
 const QUOTAS: readonly Quota[] = [
@@ -37,8 +37,8 @@ const QUOTAS: readonly Quota[] = [
     service: 'ec2',
     code: 'L-1216C47A',
     called: 'On-Demand Standard',
-    needed: ({ client, stacks }) => processorsNeeded(client, machineGroups(stacks)),
-    used: processorsOfOthers,
+    needed: ({ client, stacks }) => vcpusNeeded(client, instanceGroups(stacks)),
+    used: vcpusUsedElsewhere,
   },
   {
     what: 'elastic addresses',
@@ -49,7 +49,7 @@ const QUOTAS: readonly Quota[] = [
     async used({ client, environment }) {
       const { DescribeAddressesCommand } = (await import('@aws-sdk/client-ec2')).default;
       const { Addresses: addresses = [] } = await client.send(new DescribeAddressesCommand(), bounded());
-      return addresses.filter((address) => isOthers(address, environment)).length;
+      return addresses.filter((address) => isOutsideEnvironment(address, environment)).length;
     },
   },
   {
@@ -61,7 +61,7 @@ const QUOTAS: readonly Quota[] = [
     async used({ client, environment }) {
       const { DescribeVpcsCommand } = (await import('@aws-sdk/client-ec2')).default;
       const { Vpcs: vpcs = [] } = await client.send(new DescribeVpcsCommand(), bounded());
-      return vpcs.filter((vpc) => isOthers(vpc, environment)).length;
+      return vpcs.filter((vpc) => isOutsideEnvironment(vpc, environment)).length;
     },
   },
 ];
@@ -70,27 +70,27 @@ export const quotasCheck: Check = {
   name: 'quotas',
   async run({ environment, stacks }) {
     const pairs = regionsOf(stacks).flatMap((region) => QUOTAS.map((quota) => ({ region, quota })));
-    return eachOf(pairs, {
+    return checkEach(pairs, {
       subject: ({ region, quota }) => subjectOf(region, quota),
       find: ({ region, quota }) => {
         const own = stacks.filter((stack) => stack.region === region);
-        return findQuota(region, { quota, stacks: own, environment: environment.name });
+        return checkQuota(region, { quota, stacks: own, environment: environment.name });
       },
     });
   },
 };
 
-async function findQuota(
+async function checkQuota(
   region: string,
   { quota, stacks, environment }: { quota: Quota; stacks: readonly AssembledStack[]; environment: string },
 ): Promise<Finding> {
   const subject = subjectOf(region, quota);
   const { EC2Client } = (await import('@aws-sdk/client-ec2')).default;
   return using(new EC2Client({ region }), async (client) => {
-    const parts = { client, stacks, environment };
-    const needed = await quota.needed(parts);
+    const context = { client, stacks, environment };
+    const needed = await quota.needed(context);
     if (needed === 0) return { subject, verdict: 'ok', detail: 'not used by the templates' };
-    const [used, allowed] = await Promise.all([quota.used(parts), readQuota(region, quota)]);
+    const [used, allowed] = await Promise.all([quota.used(context), readQuota(region, quota)]);
     const detail = `needs up to ${needed}, other resources use ${used}, the quota is ${allowed}`;
     if (needed + used <= allowed) return { subject, verdict: 'ok', detail };
     const remedy = `aws service-quotas request-service-quota-increase --region ${region} --service-code ${quota.service} --quota-code ${quota.code} --desired-value ${needed + used}`;
@@ -111,22 +111,22 @@ async function readQuota(region: string, { service, code, called }: Quota): Prom
   });
 }
 
-async function processorsNeeded(client: EC2Client, groups: readonly MachineGroup[]): Promise<number> {
+async function vcpusNeeded(client: EC2Client, groups: readonly InstanceGroup[]): Promise<number> {
   const { DescribeInstanceTypesCommand } = (await import('@aws-sdk/client-ec2')).default;
-  const standard = groups.filter(({ instanceType }) => STANDARD_MACHINE.test(instanceType));
+  const standard = groups.filter(({ instanceType }) => STANDARD_INSTANCE_FAMILY.test(instanceType));
   const types = [...new Set(standard.map(({ instanceType }) => instanceType as _InstanceType))];
   if (types.length === 0) return 0;
   const describe = new DescribeInstanceTypesCommand({ InstanceTypes: types });
   const { InstanceTypes: described = [] } = await client.send(describe, bounded());
-  const processors = new Map(described.map((one) => [String(one.InstanceType), one.VCpuInfo?.DefaultVCpus ?? 0]));
+  const vcpus = new Map(described.map((one) => [String(one.InstanceType), one.VCpuInfo?.DefaultVCpus ?? 0]));
   return standard.reduce((sum, { instanceType, machinesMax }) => {
-    return sum + machinesMax * (processors.get(instanceType) ?? 0);
+    return sum + machinesMax * (vcpus.get(instanceType) ?? 0);
   }, 0);
 }
 
-async function processorsOfOthers({ client, environment }: QuotaParts): Promise<number> {
+async function vcpusUsedElsewhere({ client, environment }: QuotaContext): Promise<number> {
   const { DescribeInstancesCommand } = (await import('@aws-sdk/client-ec2')).default;
-  let processors = 0;
+  let vcpus = 0;
   let token: string | undefined;
   for (let page = 0; page < PAGES_MAX; page += 1) {
     const describe = new DescribeInstancesCommand({
@@ -137,16 +137,20 @@ async function processorsOfOthers({ client, environment }: QuotaParts): Promise<
     const { Reservations: reservations = [], NextToken: next } = await client.send(describe, bounded());
     const instances = reservations.flatMap(({ Instances: all = [] }) => all);
     for (const instance of instances) {
-      if (!isOthers(instance, environment) || !STANDARD_MACHINE.test(String(instance.InstanceType))) continue;
-      processors += (instance.CpuOptions?.CoreCount ?? 0) * (instance.CpuOptions?.ThreadsPerCore ?? 1);
+      if (!isOutsideEnvironment(instance, environment) || !STANDARD_INSTANCE_FAMILY.test(String(instance.InstanceType)))
+        continue;
+      vcpus += (instance.CpuOptions?.CoreCount ?? 0) * (instance.CpuOptions?.ThreadsPerCore ?? 1);
     }
-    if (next === undefined) return processors;
+    if (next === undefined) return vcpus;
     token = next;
   }
   throw new Error(`the region has more than ${PAGES_MAX * PAGE_ITEMS} instances`);
 }
 
-function isOthers({ Tags: tags = [] }: { Tags?: { Key?: string; Value?: string }[] }, environment: string): boolean {
+function isOutsideEnvironment(
+  { Tags: tags = [] }: { Tags?: { Key?: string; Value?: string }[] },
+  environment: string,
+): boolean {
   return !tags.some(({ Key: key, Value: value }) => key === ENVIRONMENT_TAG && value === environment);
 }
 

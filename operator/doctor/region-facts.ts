@@ -6,8 +6,8 @@ import { INSTANCE_TYPES } from '../../regions/aws-facts.ts';
 import { BAKE_COMMAND, isPlaceholderImage } from '../../regions/baked-images.ts';
 import type { Region } from '../../regions/schema.ts';
 import { type AssembledStack, resourcesOf } from '../assembly.ts';
-import { machineGroups } from '../machines.ts';
-import { type Check, eachOf, type Finding } from './finding.ts';
+import { instanceGroups } from '../machines.ts';
+import { type Check, checkEach, type Finding } from './finding.ts';
 
 type Lookup = (
   client: EC2Client,
@@ -16,7 +16,7 @@ type Lookup = (
 
 const PREFIX_LIST = /"(?:Destination|Source)PrefixListId":"(pl-[0-9a-f]+)"/g;
 const SSM_IMAGE = 'ssm:';
-const MIB_A_GIB = 1024;
+const MIB_PER_GIB = 1024;
 
 /** AZ names map to different AZ ids in each account. Cassandra racks use the id, but instances are placed by name. */
 const zones: Lookup = async (client, { region }) => {
@@ -26,8 +26,8 @@ const zones: Lookup = async (client, { region }) => {
   const ids = new Map(known.map(({ ZoneName: name, ZoneId: id }) => [name, id]));
   const wrong = region.zones.filter(({ name, id }) => ids.get(name) !== id);
   if (wrong.length === 0) {
-    const stated = region.zones.map(({ id }) => id);
-    return { subject, verdict: 'ok', detail: stated.sort().join(', ') };
+    const configured = region.zones.map(({ id }) => id);
+    return { subject, verdict: 'ok', detail: configured.sort().join(', ') };
   }
   const detail = wrong
     .map(({ name, id }) => `${name} is ${ids.get(name) ?? 'unknown'}, but the templates use ${id}`)
@@ -39,15 +39,15 @@ const zones: Lookup = async (client, { region }) => {
 const prefixLists: Lookup = async (client, { region: { name: region }, stacks }) => {
   const subject = `address list of S3 ${region}`;
   const text = JSON.stringify(stacks.map(({ template }) => template.Resources));
-  const stated = [...new Set([...text.matchAll(PREFIX_LIST)].map(([, id = '']) => id))];
-  if (stated.length === 0) return { subject, verdict: 'ok', detail: 'not used by the templates' };
+  const configured = [...new Set([...text.matchAll(PREFIX_LIST)].map(([, id = '']) => id))];
+  if (configured.length === 0) return { subject, verdict: 'ok', detail: 'not used by the templates' };
   const { DescribeManagedPrefixListsCommand } = (await import('@aws-sdk/client-ec2')).default;
   const name = `com.amazonaws.${region}.s3`;
   const describe = new DescribeManagedPrefixListsCommand({ Filters: [{ Name: 'prefix-list-name', Values: [name] }] });
   const { PrefixLists: lists = [] } = await client.send(describe, bounded());
   const real = lists.map(({ PrefixListId: id }) => id ?? '');
-  const wrong = stated.filter((id) => !real.includes(id));
-  if (wrong.length === 0) return { subject, verdict: 'ok', detail: stated.join(', ') };
+  const wrong = configured.filter((id) => !real.includes(id));
+  if (wrong.length === 0) return { subject, verdict: 'ok', detail: configured.join(', ') };
   const detail = `the templates use ${wrong.join(', ')}, but ${name} is ${real.join(', ') || 'missing'}`;
   return {
     subject,
@@ -59,8 +59,8 @@ const prefixLists: Lookup = async (client, { region: { name: region }, stacks })
 
 const images: Lookup = async (client, { region: { name: region }, stacks }) => {
   const subject = `machine images ${region}`;
-  const stated = [...new Set(machineGroups(stacks).flatMap(({ imageId }) => imageId ?? []))];
-  const ids = stated.filter((id) => id.startsWith('ami-'));
+  const configured = [...new Set(instanceGroups(stacks).flatMap(({ imageId }) => imageId ?? []))];
+  const ids = configured.filter((id) => id.startsWith('ami-'));
   if (ids.length === 0) return { subject, verdict: 'ok', detail: 'baked during the deploy' };
   const remedy = `${BAKE_COMMAND}, then npm run synth`;
   if (ids.some(isPlaceholderImage)) return { subject, verdict: 'fault', detail: 'not baked yet', remedy };
@@ -102,7 +102,7 @@ const parentImages: Lookup = async (_client, { region: { name: region }, stacks 
 /** Checks that each instance type has the expected vCPUs and memory, and is offered in every configured AZ. */
 const instanceTypes: Lookup = async (client, { region, stacks }) => {
   const subject = `instance types ${region.name}`;
-  const types = [...new Set(machineGroups(stacks).map(({ instanceType }) => instanceType))].sort();
+  const types = [...new Set(instanceGroups(stacks).map(({ instanceType }) => instanceType))].sort();
   if (types.length === 0) return { subject, verdict: 'ok', detail: 'the templates have no instances' };
   const { DescribeInstanceTypeOfferingsCommand, DescribeInstanceTypesCommand } = (await import('@aws-sdk/client-ec2'))
     .default;
@@ -115,23 +115,25 @@ const instanceTypes: Lookup = async (client, { region, stacks }) => {
     client.send(describe, bounded()),
     client.send(offerings, bounded()),
   ]);
-  const unlike = described.flatMap(({ InstanceType: type = '', VCpuInfo: cpu, MemoryInfo: memory }) => {
-    const stated = INSTANCE_TYPES[type];
-    const gib = (memory?.SizeInMiB ?? 0) / MIB_A_GIB;
-    if (stated === undefined || (stated.vcpus === cpu?.DefaultVCpus && stated.memoryGiB === gib)) return [];
-    return [`${type} has ${cpu?.DefaultVCpus} vCPUs and ${gib} GiB, expected ${stated.vcpus} and ${stated.memoryGiB}`];
+  const mismatches = described.flatMap(({ InstanceType: type = '', VCpuInfo: cpu, MemoryInfo: memory }) => {
+    const configured = INSTANCE_TYPES[type];
+    const gib = (memory?.SizeInMiB ?? 0) / MIB_PER_GIB;
+    if (configured === undefined || (configured.vcpus === cpu?.DefaultVCpus && configured.memoryGiB === gib)) return [];
+    return [
+      `${type} has ${cpu?.DefaultVCpus} vCPUs and ${gib} GiB, expected ${configured.vcpus} and ${configured.memoryGiB}`,
+    ];
   });
-  const away = types.flatMap((type) =>
+  const unavailable = types.flatMap((type) =>
     region.zones
       .filter(({ id }) => !offered.some((one) => one.InstanceType === type && one.Location === id))
       .map(({ id }) => `${type} is not offered in ${id}`),
   );
-  if (unlike.length + away.length === 0) return { subject, verdict: 'ok', detail: types.join(', ') };
+  if (mismatches.length + unavailable.length === 0) return { subject, verdict: 'ok', detail: types.join(', ') };
   const remedy = 'configure another instance type or Availability Zone, or correct INSTANCE_TYPES';
-  return { subject, verdict: 'fault', detail: [...unlike, ...away].join('; '), remedy };
+  return { subject, verdict: 'fault', detail: [...mismatches, ...unavailable].join('; '), remedy };
 };
 
-const LOOKS: Readonly<Record<string, Lookup>> = {
+const LOOKUPS: Readonly<Record<string, Lookup>> = {
   zones,
   'instance types': instanceTypes,
   'address list of S3': prefixLists,
@@ -144,9 +146,9 @@ export const regionFactsCheck: Check = {
   async run({ environment, stacks }) {
     const { EC2Client } = (await import('@aws-sdk/client-ec2')).default;
     const each = environment.regions.flatMap((region) =>
-      Object.entries(LOOKS).map(([what, look]) => ({ region, what, look })),
+      Object.entries(LOOKUPS).map(([what, look]) => ({ region, what, look })),
     );
-    return eachOf(each, {
+    return checkEach(each, {
       subject: ({ region, what }) => `${what} ${region.name}`,
       find: ({ region, look }) => {
         const own = stacks.filter((stack) => stack.region === region.name);

@@ -2,18 +2,18 @@
 
 import { HINT_WINDOW_MS } from '../../app/cassandra-node/configuration/description.ts';
 import type { PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
-import type { RingSession } from '../../app/operator/cluster/ring-session.ts';
+import type { CqlSession } from '../../app/operator/cluster/ring-session.ts';
 import { HINTS_HOURS, silentNodes } from '../cluster/alive.ts';
-import { initCommand, type RingTarget } from '../cluster/target.ts';
+import { type ClusterTarget, initCommand } from '../cluster/target.ts';
 import { systemClock } from '../this-process.ts';
 import type { Finding } from './finding.ts';
 
 const HOUR_MS = 3_600_000;
 
-export async function findNodes(session: RingSession, target: RingTarget): Promise<Finding> {
+export async function checkNodeHeartbeats(session: CqlSession, target: ClusterTarget): Promise<Finding> {
   const { nodes } = target.plan;
-  const silent = await silentNodes(session, { nodes, clock: systemClock });
-  if (silent.length > 0) return silentFinding(silent, target);
+  const downNodes = await silentNodes(session, { nodes, clock: systemClock });
+  if (downNodes.length > 0) return downNodesFinding(downNodes, target);
   return { subject: 'ring nodes', verdict: 'ok', detail: `${nodes.length} are sending heartbeats` };
 }
 
@@ -21,26 +21,28 @@ export async function findNodes(session: RingSession, target: RingTarget): Promi
  * Reports nodes without a heartbeat. Nodes that have been down for longer than the hint window also need a repair. Once
  * a node is back, `ring status` shows what it missed.
  */
-export async function silentFinding(
-  silent: readonly PlannedNode[],
-  target: Pick<RingTarget, 'named' | 'plan' | 'openHosts'>,
+export async function downNodesFinding(
+  downNodes: readonly PlannedNode[],
+  target: Pick<ClusterTarget, 'named' | 'plan' | 'openHosts'>,
 ): Promise<Finding> {
-  const awayMs = await timesAway(
+  const awayMs = await readDowntimes(
     target,
-    target.plan.nodes.filter((node) => !silent.includes(node)),
+    target.plan.nodes.filter((node) => !downNodes.includes(node)),
   );
-  const texts = silent.map(({ name, address }) => {
+  const texts = downNodes.map(({ name, address }) => {
     const ms = awayMs.get(address);
     return `${name} at ${address}${ms === undefined ? '' : ` for ${(ms / HOUR_MS).toFixed(1)} h`}`;
   });
-  const late = silent.filter(({ address }) => (awayMs.get(address) ?? 0) > HINT_WINDOW_MS).map(({ name }) => name);
-  const raise = `${initCommand(target)} starts nodes that have no instance and diagnoses the others`;
-  const repair = `; hints are kept for only ${HINTS_HOURS} h: repair ${late.join(', ')} before serving clients there again (see docs/ring-operation.md)`;
+  const pastHintWindow = downNodes
+    .filter(({ address }) => (awayMs.get(address) ?? 0) > HINT_WINDOW_MS)
+    .map(({ name }) => name);
+  const startHint = `${initCommand(target)} starts nodes that have no instance and diagnoses the others`;
+  const repair = `; hints are kept for only ${HINTS_HOURS} h: repair ${pastHintWindow.join(', ')} before serving clients there again (see docs/ring-operation.md)`;
   return {
     subject: 'ring nodes',
     verdict: 'fault',
     detail: `no heartbeat from ${texts.join(', ')}`,
-    remedy: late.length === 0 ? raise : raise + repair,
+    remedy: pastHintWindow.length === 0 ? startHint : startHint + repair,
   };
 }
 
@@ -48,8 +50,8 @@ export async function silentFinding(
  * Returns each node's downtime in ms, by address. Uses the longest value that any peer reports, because a restarted
  * peer underreports it.
  */
-async function timesAway(
-  { openHosts }: Pick<RingTarget, 'openHosts'>,
+async function readDowntimes(
+  { openHosts }: Pick<ClusterTarget, 'openHosts'>,
   others: readonly PlannedNode[],
 ): Promise<ReadonlyMap<string, number>> {
   const hosts = openHosts();

@@ -1,7 +1,7 @@
 /** Checks that the Cassandra cluster is up and matches its plan: nodes, replication, roles, permissions and schema. */
 
 import { LoginRefused, RingAtFault } from '../../app/operator/cluster/connect-fault.ts';
-import { locationFaults } from '../../app/operator/cluster/locations.ts';
+import { findLocationErrors } from '../../app/operator/cluster/locations.ts';
 import { newestOf, type RingLogin, type RingLogins, type ServiceRole } from '../../app/operator/cluster/logins.ts';
 import {
   describeReplication,
@@ -11,15 +11,15 @@ import {
   replicationText,
 } from '../../app/operator/cluster/replication.ts';
 import { KEYSPACES, type Replication, replicationOf, systemReplication } from '../../app/operator/cluster/ring-plan.ts';
-import { openRingSession, type RingSession } from '../../app/operator/cluster/ring-session.ts';
+import { type CqlSession, openCqlSession } from '../../app/operator/cluster/ring-session.ts';
 import { DEFAULT_SUPERUSER } from '../../app/operator/cluster/sessions.ts';
-import { KEPT_REPLICAS, keepsReplicas } from '../../app/operator/cluster/steps/as-planned.ts';
+import { keepsReplicas, REPLICATION_MISMATCH_FIX } from '../../app/operator/cluster/steps/as-planned.ts';
 import {
-  otherRoleRemedy,
+  diffPermissions,
   otherRoles,
-  rightsDifference,
   roleStateOf,
   SERVICE_ROLES,
+  unplannedRoleFix,
 } from '../../app/operator/cluster/steps/roles.ts';
 import { SYSTEM_KEYSPACES } from '../../app/operator/cluster/steps/system-keyspaces.ts';
 import { explain } from '../../app/operator/explain.ts';
@@ -27,30 +27,30 @@ import { activeFence } from '../../app/storage/cassandra/fences.ts';
 import { schemaDisagreement } from '../../app/storage/cassandra/schema-agreement.ts';
 import { checkSchema, SchemaRefused } from '../../app/storage/cassandra/schema-version.ts';
 import { rollCommand } from '../cluster/one-schema.ts';
-import { initCommand, loginsOf, type RingTarget } from '../cluster/target.ts';
-import { type Check, eachOf, type Finding } from './finding.ts';
-import { findNodes } from './ring-nodes.ts';
-import { findRepairs } from './ring-repairs.ts';
+import { type ClusterTarget, initCommand, loginsOf } from '../cluster/target.ts';
+import { type Check, checkEach, type Finding } from './finding.ts';
+import { checkNodeHeartbeats } from './ring-nodes.ts';
+import { checkRepairs } from './ring-repairs.ts';
 
-export const ringCheck: Check = {
+export const cassandraCheck: Check = {
   name: 'ring',
   async run({ environment, contact }) {
     const { ringTargetOf } = await import('../cluster/environment-target.ts');
     const target = ringTargetOf(environment, { contact });
-    return target === undefined ? [] : findRing(target);
+    return target === undefined ? [] : checkCassandra(target);
   },
 };
 
 /** Runs all cluster checks, or reports why no connection could be opened. */
-export async function findRing(target: RingTarget): Promise<readonly Finding[]> {
-  let session: RingSession;
+export async function checkCassandra(target: ClusterTarget): Promise<readonly Finding[]> {
+  let session: CqlSession;
   try {
-    session = await openRingSession(target.contact, await target.login('operator'));
+    session = await openCqlSession(target.contact, await target.login('operator'));
   } catch (error) {
-    return [unreached(error, target)];
+    return [connectionFailure(error, target)];
   }
   try {
-    return await findAll(target, session);
+    return await runChecks(target, session);
   } finally {
     await session.close();
   }
@@ -60,100 +60,100 @@ export async function findRing(target: RingTarget): Promise<readonly Finding[]> 
  * An unreachable cluster is inconclusive: it does not exist before the first deploy, and most hosts have no route to
  * it.
  */
-function unreached(error: unknown, target: RingTarget): Finding {
+function connectionFailure(error: unknown, target: ClusterTarget): Finding {
   const { contact } = target;
   const subject = `ring at ${contact.host}:${contact.port}`;
   const remedy = `for a new cluster, run ${initCommand(target)}; otherwise store the role's current password in its secret`;
-  return refusal(error, { subject, remedy }) ?? { subject, verdict: 'cannot-tell', detail: explain(error) };
+  return loginFailure(error, { subject, remedy }) ?? { subject, verdict: 'cannot-tell', detail: explain(error) };
 }
 
 /** Reports a failed login to a reachable node. @param remedy the fix for a rejected password. */
-function refusal(error: unknown, { subject, remedy }: { subject: string; remedy: string }): Finding | undefined {
+function loginFailure(error: unknown, { subject, remedy }: { subject: string; remedy: string }): Finding | undefined {
   if (error instanceof LoginRefused) return { subject, verdict: 'fault', detail: error.message, remedy };
   if (!(error instanceof RingAtFault)) return undefined;
   return { subject, verdict: 'fault', detail: error.what, remedy: error.remedy };
 }
 
-async function findAll(target: RingTarget, session: RingSession): Promise<readonly Finding[]> {
+async function runChecks(target: ClusterTarget, session: CqlSession): Promise<readonly Finding[]> {
   const { plan, login } = target;
   const system = systemReplication(plan);
   const keyspaces: readonly (readonly [string, Replication])[] = [
     ...SYSTEM_KEYSPACES.map((name) => [name, system] as const),
     ...KEYSPACES.map((name) => [name, replicationOf(plan, name)] as const),
   ];
-  const looks: readonly { readonly subject: string; readonly find: () => Promise<Finding | readonly Finding[]> }[] = [
-    { subject: 'ring nodes', find: () => findNodes(session, target) },
-    { subject: 'ring repairs', find: () => findRepairs(target) },
-    { subject: 'ring places', find: () => findLocations(session, plan) },
+  const checks: readonly { readonly subject: string; readonly find: () => Promise<Finding | readonly Finding[]> }[] = [
+    { subject: 'ring nodes', find: () => checkNodeHeartbeats(session, target) },
+    { subject: 'ring repairs', find: () => checkRepairs(target) },
+    { subject: 'ring places', find: () => checkNodeLocations(session, plan) },
     ...keyspaces.map(([name, wanted]) => ({
       subject: `keyspace ${name}`,
-      find: () => findKeyspace(session, { name, wanted, target }),
+      find: () => checkKeyspace(session, { name, wanted, target }),
     })),
-    { subject: 'ring role operator', find: () => findOperator(target) },
+    { subject: 'ring role operator', find: () => checkOperatorRole(target) },
     ...SERVICE_ROLES.map((role) => ({
       subject: `ring role ${role}`,
-      find: async () => findRole(session, { role, target, login: await login(role) }),
+      find: async () => checkRole(session, { role, target, login: await login(role) }),
     })),
     { subject: `ring role ${DEFAULT_SUPERUSER}`, find: () => findDefaultSuperuser(session, target) },
     { subject: 'other ring roles', find: async () => findOtherRoles(session, await loginsOf(target)) },
-    { subject: 'ring schema', find: () => findSchema(session, target) },
+    { subject: 'ring schema', find: () => checkSchemaState(session, target) },
     { subject: 'fences', find: () => findFences(session) },
   ];
-  return eachOf(looks, { subject: ({ subject }) => subject, find: ({ find }) => find() });
+  return checkEach(checks, { subject: ({ subject }) => subject, find: ({ find }) => find() });
 }
 
-async function findLocations(session: RingSession, plan: RingTarget['plan']): Promise<readonly Finding[]> {
+async function checkNodeLocations(session: CqlSession, plan: ClusterTarget['plan']): Promise<readonly Finding[]> {
   const subject = 'ring places';
-  const faults = await locationFaults(session, plan);
+  const faults = await findLocationErrors(session, plan);
   if (faults.length === 0) return [{ subject, verdict: 'ok', detail: 'data centers and racks match the plan' }];
   return faults.map(({ what, remedy }) => ({ subject, verdict: 'fault', detail: what, remedy }));
 }
 
-async function findKeyspace(
-  session: RingSession,
-  { name, wanted, target }: { name: string; wanted: Replication; target: RingTarget },
+async function checkKeyspace(
+  session: CqlSession,
+  { name, wanted, target }: { name: string; wanted: Replication; target: ClusterTarget },
 ): Promise<Finding> {
   const subject = `keyspace ${name}`;
   const found = await readReplication(session, name);
   const text = replicationText(wanted);
   if (isReplicated(found, wanted)) return { subject, verdict: 'ok', detail: `replicas ${text}` };
-  const remedy = keepsReplicas(name, found) ? KEPT_REPLICAS : initCommand(target);
+  const remedy = keepsReplicas(name, found) ? REPLICATION_MISMATCH_FIX : initCommand(target);
   return { subject, verdict: 'fault', detail: `${describeReplication(found)}, expected ${text}`, remedy };
 }
 
-async function findRole(
-  session: RingSession,
-  { role, target, login }: { role: ServiceRole; target: RingTarget; login: RingLogin },
+async function checkRole(
+  session: CqlSession,
+  { role, target, login }: { role: ServiceRole; target: ClusterTarget; login: RingLogin },
 ): Promise<Finding> {
   const subject = `ring role ${role}`;
   const fault = (detail: string): Finding => ({ subject, verdict: 'fault', detail, remedy: initCommand(target) });
-  const standing = await roleStateOf(session, login.username);
-  if (standing === undefined) return fault('does not exist or cannot log in');
-  if (standing.isSuperuser) return fault('is a superuser');
+  const roleState = await roleStateOf(session, login.username);
+  if (roleState === undefined) return fault('does not exist or cannot log in');
+  if (roleState.isSuperuser) return fault('is a superuser');
   try {
-    await (await openRingSession(target.contact, newestOf(login))).close();
+    await (await openCqlSession(target.contact, newestOf(login))).close();
   } catch (error) {
-    const refused = refusal(error, { subject, remedy: initCommand(target) });
+    const refused = loginFailure(error, { subject, remedy: initCommand(target) });
     if (refused === undefined) throw error;
     return refused;
   }
-  const { missing, excess } = await rightsDifference(session, { role, name: login.username });
-  const rights = (among: typeof missing) =>
-    among.map(({ permission, resource }) => `${permission} on ${resource}`).join(', ');
-  if (missing.length > 0) return fault(`lacks ${rights(missing)}`);
-  if (excess.length > 0) return fault(`has excess permissions: ${rights(excess)}`);
+  const { missing, excess } = await diffPermissions(session, { role, name: login.username });
+  const formatPermissions = (permissions: typeof missing) =>
+    permissions.map(({ permission, resource }) => `${permission} on ${resource}`).join(', ');
+  if (missing.length > 0) return fault(`lacks ${formatPermissions(missing)}`);
+  if (excess.length > 0) return fault(`has excess permissions: ${formatPermissions(excess)}`);
   return { subject, verdict: 'ok', detail: 'can log in and has exactly the required permissions' };
 }
 
 /** Tests the newest password separately, because the current session may have fallen back to the previous one. */
-async function findOperator(target: RingTarget): Promise<Finding> {
+async function checkOperatorRole(target: ClusterTarget): Promise<Finding> {
   const subject = 'ring role operator';
   const login = await target.login('operator');
   if (login.before !== undefined) {
     try {
-      await (await openRingSession(target.contact, newestOf(login))).close();
+      await (await openCqlSession(target.contact, newestOf(login))).close();
     } catch (error) {
-      const refused = refusal(error, { subject, remedy: initCommand(target) });
+      const refused = loginFailure(error, { subject, remedy: initCommand(target) });
       if (refused === undefined) throw error;
       return refused;
     }
@@ -161,7 +161,7 @@ async function findOperator(target: RingTarget): Promise<Finding> {
   return { subject, verdict: 'ok', detail: 'can log in with the newest password in its secret' };
 }
 
-async function findDefaultSuperuser(session: RingSession, target: RingTarget): Promise<Finding> {
+async function findDefaultSuperuser(session: CqlSession, target: ClusterTarget): Promise<Finding> {
   const subject = `ring role ${DEFAULT_SUPERUSER}`;
   if ((await roleStateOf(session, DEFAULT_SUPERUSER)) === undefined)
     return { subject, verdict: 'ok', detail: 'has been removed' };
@@ -169,7 +169,7 @@ async function findDefaultSuperuser(session: RingSession, target: RingTarget): P
   return { subject, verdict: 'fault', detail: 'still exists, and its default password is public', remedy };
 }
 
-async function findOtherRoles(session: RingSession, logins: RingLogins): Promise<readonly Finding[]> {
+async function findOtherRoles(session: CqlSession, logins: RingLogins): Promise<readonly Finding[]> {
   const subject = 'other ring roles';
   const others = await otherRoles(session, logins);
   if (others.length === 0) return [{ subject, verdict: 'ok', detail: 'there are none' }];
@@ -177,11 +177,11 @@ async function findOtherRoles(session: RingSession, logins: RingLogins): Promise
     subject,
     verdict: 'fault',
     detail: `unexpected role ${role}`,
-    remedy: otherRoleRemedy(role),
+    remedy: unplannedRoleFix(role),
   }));
 }
 
-async function findSchema(session: RingSession, { plan, named }: RingTarget): Promise<readonly Finding[]> {
+async function checkSchemaState(session: CqlSession, { plan, named }: ClusterTarget): Promise<readonly Finding[]> {
   const subject = 'ring schema';
   const addresses = plan.nodes.map(({ address }) => address);
   const disagreement = await schemaDisagreement(session, addresses);
@@ -202,7 +202,7 @@ async function findSchema(session: RingSession, { plan, named }: RingTarget): Pr
 }
 
 /** A fence is deliberate, so the check passes. It is reported because it explains rejected requests and 503s. */
-async function findFences(session: RingSession): Promise<Finding> {
+async function findFences(session: CqlSession): Promise<Finding> {
   const rows = await session.read("SELECT region, fenced, at FROM picl.fences WHERE scope = 'all'");
   const fence = activeFence(rows, await regionsWithRows(session));
   const detail = fence === undefined ? 'no region is fenced' : `${fence.region} is fenced by an operator`;

@@ -5,7 +5,7 @@ import { awsErrorText, bounded, isAwsError, using } from '../../app/operator/aws
 import { autoScalingRoleArn, SHARED_IMAGE_KEY_ALIAS } from '../../lib/names.ts';
 import { BAKE_COMMAND } from '../../regions/baked-images.ts';
 import { bakingAccount } from '../../regions/derived.ts';
-import { type Check, type Examination, eachOf, type Finding } from './finding.ts';
+import { type Check, type CheckContext, checkEach, type Finding } from './finding.ts';
 
 const OPERATIONS: readonly GrantOperation[] = [
   'CreateGrant',
@@ -23,7 +23,7 @@ export const sharedImagesCheck: Check = {
   async run(examination) {
     const { environment } = examination;
     if (bakingAccount(environment) === environment.account) return [];
-    return eachOf(environment.regions, {
+    return checkEach(environment.regions, {
       subject: ({ name }) => subjectOf(name),
       find: ({ name }) => checkGrant(examination, name),
     });
@@ -34,7 +34,7 @@ function subjectOf(region: string): string {
   return `key of shared images ${region}`;
 }
 
-async function checkGrant({ environment, fix }: Examination, region: string): Promise<Finding> {
+async function checkGrant({ environment, fix }: CheckContext, region: string): Promise<Finding> {
   const subject = subjectOf(region);
   const owner = bakingAccount(environment);
   const alias = `arn:aws:kms:${region}:${owner}:${SHARED_IMAGE_KEY_ALIAS}`;

@@ -5,7 +5,7 @@ import { bounded } from '../../app/operator/aws.ts';
 import type { Finding } from './finding.ts';
 
 const ZONE = 'AvailabilityZone';
-const MINUTES_LOOKED_AT = 15;
+const LOOKBACK_MINUTES = 15;
 
 /**
  * AWS does not document whether a cross-zone load balancer counts all targets in each AZ's metric. If it does, the
@@ -21,10 +21,10 @@ export async function findZoneCounts(
   const [first] = byZone;
   if (first === undefined) return [];
   const subject = `zones of balancers ${region}`;
-  const whole = { ...first, Dimensions: first.Dimensions?.filter(({ Name: name }) => name !== ZONE) };
+  const regionWide = { ...first, Dimensions: first.Dimensions?.filter(({ Name: name }) => name !== ZONE) };
   const groupOf = (metric: Metric) => metric.Dimensions?.find(({ Name: name }) => name === 'TargetGroup')?.Value;
   const zones = byZone.filter((metric) => groupOf(metric) === groupOf(first));
-  const [all, ...each] = await Promise.all([whole, ...zones].map((metric) => averageOf(client, metric)));
+  const [all, ...each] = await Promise.all([regionWide, ...zones].map((metric) => averageOf(client, metric)));
   if (all === undefined || each.includes(undefined) || zones.length < 2 || all < zones.length) {
     return [{ subject, verdict: 'cannot-tell', detail: 'too few instances have been healthy for long enough' }];
   }
@@ -50,9 +50,9 @@ async function averageOf(client: CloudWatchClient, metric: Metric): Promise<numb
     Namespace: metric.Namespace,
     MetricName: metric.MetricName,
     Dimensions: metric.Dimensions,
-    StartTime: new Date(now - MINUTES_LOOKED_AT * 60_000),
+    StartTime: new Date(now - LOOKBACK_MINUTES * 60_000),
     EndTime: new Date(now),
-    Period: MINUTES_LOOKED_AT * 60,
+    Period: LOOKBACK_MINUTES * 60,
     Statistics: ['Average'],
   });
   const { Datapoints: [point] = [] } = await client.send(get, bounded());

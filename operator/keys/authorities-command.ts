@@ -9,7 +9,7 @@ const STEPS = {
   promote: 'Makes the next CAs current and reissues all certificates.',
   retire: 'Removes trust in the previous CAs.',
 } as const;
-export type AuthoritiesStep = keyof typeof STEPS;
+export type CaRotationStep = keyof typeof STEPS;
 
 interface AuthoritiesOptions {
   readonly json: boolean;
@@ -54,7 +54,7 @@ export function authoritiesCommand(): Command {
         ]);
         const keys = await openKeysTarget({ environment, ring });
         const target = await openTarget({ environment, ring, contact });
-        const step = name as AuthoritiesStep;
+        const step = name as CaRotationStep;
         process.exitCode = await takeStep(step, { keys, ring: target }, { json, output: console });
       });
   }

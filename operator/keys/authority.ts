@@ -6,25 +6,25 @@ import { certifiedKeySchema } from '../../app/operator/keys/ring-certificates.ts
 import type { DeclaredSecret } from './declared-secrets.ts';
 
 /** The current CA and, during a rotation, the next or previous CA. */
-export const authoritySchema = z.strictObject({
+export const caSecretSchema = z.strictObject({
   ...certifiedKeySchema.shape,
   /** The next CA, which is trusted but issues no certificates yet. */
   next: certifiedKeySchema.optional(),
   /** The previous CA's certificate. Certificates that it issued may still be in use. */
   previousPem: certifiedKeySchema.shape.certificatePem.optional(),
 });
-export type Authority = z.infer<typeof authoritySchema>;
+export type CaSecret = z.infer<typeof caSecretSchema>;
 
 /** Returns the PEM trust bundle: one certificate, or two during a rotation, oldest first. */
-export function trustedPem({ certificatePem, next, previousPem }: Authority): string {
+export function trustedPem({ certificatePem, next, previousPem }: CaSecret): string {
   return [previousPem, certificatePem, next?.certificatePem].filter((pem) => pem !== undefined).join('\n');
 }
 
 /** Returns the current CA's expiry time, in epoch ms. */
-export function endOf({ certificatePem }: Authority): number {
+export function caExpiresAt({ certificatePem }: CaSecret): number {
   return new X509Certificate(certificatePem).validToDate.getTime();
 }
 
-export function isAuthority({ kind }: Pick<DeclaredSecret, 'kind'>): boolean {
+export function isCaSecret({ kind }: Pick<DeclaredSecret, 'kind'>): boolean {
   return kind === 'ring-authority' || kind === 'log-authority';
 }

@@ -8,7 +8,7 @@ import type { SecretStore } from './secret-store.ts';
 
 const DAY_MS = 86_400_000;
 
-export interface CertificateLife {
+export interface CertificateValidity {
   /** The earliest `notBefore` (`since`) and earliest `notAfter` (`until`) of a secret's certificates, in epoch ms. */
   readonly since: number;
   readonly until: number;
@@ -20,10 +20,10 @@ export function hasCertificates({ kind }: Pick<DeclaredSecret, 'kind'>): boolean
 }
 
 /** The secret must have a value. @throws Error that includes the secret's name but never its value. */
-export async function readCertificateLife(
+export async function readCertificateValidity(
   secret: DeclaredSecret,
   store: Pick<SecretStore, 'read'>,
-): Promise<CertificateLife> {
+): Promise<CertificateValidity> {
   const certificates = (await certificatesOf(secret, store)).map((text) => new X509Certificate(text));
   return {
     since: Math.min(...certificates.map(({ validFromDate }) => validFromDate.getTime())),
@@ -38,11 +38,11 @@ async function certificatesOf(secret: DeclaredSecret, store: Pick<SecretStore, '
 }
 
 /** Returns the number of full days until the given time; negative if it has passed. */
-export function daysUntil(moment: number, now: number): number {
-  return Math.floor((moment - now) / DAY_MS);
+export function daysUntil(timeMs: number, now: number): number {
+  return Math.floor((timeMs - now) / DAY_MS);
 }
 
 /** Formats a time as `YYYY-MM-DD` in UTC. */
-export function dayOf(moment: number): string {
-  return new Date(moment).toISOString().slice(0, 10);
+export function formatDate(timeMs: number): string {
+  return new Date(timeMs).toISOString().slice(0, 10);
 }

@@ -5,14 +5,14 @@
 import { Command, Option } from 'commander';
 import { keysCommand } from '../../app/operator/keys/command.ts';
 import { type Endpoint, jsonOption } from '../../app/operator/options.ts';
-import { contactOption, ringOption, unreadAssemblyOption } from '../options.ts';
+import { contactOption, ignoredAssemblyOption, ringOption } from '../options.ts';
 import { authoritiesCommand } from './authorities-command.ts';
 import type { InitOptions } from './init.ts';
 import type { PasswordsOptions } from './passwords.ts';
 import type { RenewOptions } from './renew.ts';
 
 /** On AWS, key sets are stored in Secrets Manager, so each rotation step downloads, edits and uploads one. */
-const ON_AWS = `
+const AWS_ROTATION_HELP = `
 An environment has two key sets: idp-key-set signs certificates, token-key-set signs access tokens. Each step of a rotation on AWS:
   (umask 077; aws secretsmanager get-secret-value --secret-id picl-idp/ENV/token-key-set \\
     --query SecretString --output text > keys.json)
@@ -21,10 +21,10 @@ An environment has two key sets: idp-key-set signs certificates, token-key-set s
   shred -u keys.json
 Then run an instance refresh for the keysigners in each region.`;
 
-export function keysOfEnvironmentsCommand(): Command {
+export function environmentKeysCommand(): Command {
   return keysCommand(initCommand(), renewCommand(), authoritiesCommand())
     .description("Initializes an environment's secrets, and rotates the signing keys in a key set file.")
-    .addHelpText('after', ON_AWS);
+    .addHelpText('after', AWS_ROTATION_HELP);
 }
 
 interface RenewCommandOptions extends RenewOptions, PasswordsOptions {
@@ -75,7 +75,7 @@ function initCommand(): Command {
     .description("Generates the initial value of each of an environment's secrets. Never overwrites a value.")
     .argument('<environment>', 'for example prod')
     .option('--dry-run', 'only print what would be created', false)
-    .addOption(unreadAssemblyOption())
+    .addOption(ignoredAssemblyOption())
     .addOption(jsonOption())
     .addHelpText(
       'after',

@@ -1,6 +1,6 @@
 /** Lists the Secrets Manager secrets that an environment's templates create without a value. */
 
-import type { RingNodeIdentity } from '../../app/operator/keys/ring-certificates.ts';
+import type { CertificateIdentity } from '../../app/operator/keys/ring-certificates.ts';
 import { internalName, logAgentHost, ringNodeHost, type SecretName, secretName, stackName } from '../../lib/names.ts';
 import { type SecretKind, secretDeclarations } from '../../lib/secrets/declarations.ts';
 import { primaryRegion } from '../../regions/derived.ts';
@@ -16,7 +16,7 @@ export interface DeclaredSecret {
   readonly region: string;
   readonly replicaRegions: readonly string[];
   /** The subject of the secret's certificates, if it has any. */
-  readonly identity: RingNodeIdentity | undefined;
+  readonly identity: CertificateIdentity | undefined;
 }
 
 /** A single-instance environment declares no secrets. */
@@ -34,12 +34,12 @@ export function declaredSecrets(environment: Environment): readonly DeclaredSecr
 }
 
 /** Log certificates carry only a DNS name: the load balancer's name for routers, and one shared name for all agents. */
-function logIdentityOf(environment: Environment, name: SecretName): RingNodeIdentity | undefined {
+function logIdentityOf(environment: Environment, name: SecretName): CertificateIdentity | undefined {
   if (name === 'log-router') return { domainNames: [internalName(environment, 'logs')] };
   return name === 'log-agent' ? { domainNames: [logAgentHost(environment)] } : undefined;
 }
 
 /** Includes the load balancer's DNS name, because operators connect through it. */
-function identityOf(environment: Environment, node: RingNode): RingNodeIdentity {
+function identityOf(environment: Environment, node: RingNode): CertificateIdentity {
   return { address: node.address, domainNames: [ringNodeHost(environment, node), internalName(environment, 'ring')] };
 }

@@ -4,12 +4,12 @@ import { randomBytes } from 'node:crypto';
 import { createSigningSecret } from '../../app/assignments/signing-secret.ts';
 import { createKeyring } from '../../app/dbwriter/keyring.ts';
 import { createKeySet } from '../../app/keysigner/key-set.ts';
-import { createAssertionKey, createPrivateHalf, privateKeySchema } from '../../app/loadtest/assertion-maker.ts';
-import { createLogAuthority, createLogCertificate } from '../../app/operator/keys/log-certificates.ts';
-import { createAuthority, createNodeCertificate } from '../../app/operator/keys/ring-certificates.ts';
+import { createAssertionKey, generateDsaPrivateKeyHex, privateKeySchema } from '../../app/loadtest/assertion-maker.ts';
+import { createLogCa, createLogCertificate } from '../../app/operator/keys/log-certificates.ts';
+import { createCa, createNodeCertificate } from '../../app/operator/keys/ring-certificates.ts';
 import { createPairSecrets } from '../../app/platform/secrets.ts';
 import type { SecretKind } from '../../lib/secrets/declarations.ts';
-import { type Authority, authoritySchema, trustedPem } from './authority.ts';
+import { type CaSecret, caSecretSchema, trustedPem } from './authority.ts';
 import type { DeclaredSecret } from './declared-secrets.ts';
 import type { ReplicaState, SecretState, SecretStore } from './secret-store.ts';
 
@@ -20,7 +20,7 @@ export interface FilledSecret {
   readonly state: FilledState;
 }
 
-interface FillParts {
+interface FillOptions {
   readonly store: SecretStore;
   readonly environment: string;
   readonly now: () => number;
@@ -50,7 +50,7 @@ const ORDER: readonly SecretKind[] = [
 ];
 const PASSWORD_BYTES = 32;
 
-type AuthorityName = 'nodes' | 'clients';
+type CaName = 'nodes' | 'clients';
 
 /**
  * Generates a value for each empty secret. Safe to interrupt and rerun; concurrent runs store each value once.
@@ -58,31 +58,31 @@ type AuthorityName = 'nodes' | 'clients';
  */
 export async function fillSecrets(
   secrets: readonly DeclaredSecret[],
-  parts: FillParts,
+  options: FillOptions,
 ): Promise<readonly FilledSecret[]> {
-  const standings = await standingsOf(secrets, parts.store);
-  const ordered = [...standings].sort(([left], [right]) => ORDER.indexOf(left.kind) - ORDER.indexOf(right.kind));
+  const secretStates = await readSecretStates(secrets, options.store);
+  const ordered = [...secretStates].sort(([left], [right]) => ORDER.indexOf(left.kind) - ORDER.indexOf(right.kind));
   const filled: FilledSecret[] = [];
-  for (const [secret, standing] of ordered) {
-    const state = await fill(secret, standing, { ...parts, secrets });
+  for (const [secret, secretState] of ordered) {
+    const state = await fill(secret, secretState, { ...options, secrets });
     filled.push({ secret, state });
-    parts.onFilled({ secret, state });
+    options.onFilled({ secret, state });
   }
   return filled;
 }
 
-async function standingsOf(
+async function readSecretStates(
   secrets: readonly DeclaredSecret[],
   store: SecretStore,
 ): Promise<ReadonlyMap<DeclaredSecret, SecretState>> {
-  const standings = new Map<DeclaredSecret, SecretState>();
+  const secretStates = new Map<DeclaredSecret, SecretState>();
   const missing: DeclaredSecret[] = [];
   for (const secret of secrets) {
-    const standing = await store.stateOf(secret);
-    if (standing === undefined) missing.push(secret);
-    else standings.set(secret, standing);
+    const secretState = await store.stateOf(secret);
+    if (secretState === undefined) missing.push(secret);
+    else secretStates.set(secret, secretState);
   }
-  if (missing.length === 0) return standings;
+  if (missing.length === 0) return secretStates;
   const stackNames = [...new Set(missing.map(({ stackName }) => stackName))];
   const names = missing.map(({ name, region }) => `${name} in ${region}`);
   throw new SecretsMissing(
@@ -93,31 +93,31 @@ async function standingsOf(
 async function fill(
   secret: DeclaredSecret,
   { arn, currentVersion }: SecretState,
-  parts: FillParts & { readonly secrets: readonly DeclaredSecret[] },
+  options: FillOptions & { readonly secrets: readonly DeclaredSecret[] },
 ): Promise<FilledState> {
   if (currentVersion !== undefined) return 'kept';
-  if (parts.dryRun) return 'would-make';
-  const value = await makeValue(secret, parts);
+  if (options.dryRun) return 'would-make';
+  const value = await generateSecretValue(secret, options);
   // Check again, because an operator may have stored a value in the meantime.
-  if ((await parts.store.stateOf(secret))?.currentVersion !== undefined) return 'kept';
-  const put = await parts.store.putFirst(secret, arn, value);
+  if ((await options.store.stateOf(secret))?.currentVersion !== undefined) return 'kept';
+  const put = await options.store.putFirst(secret, arn, value);
   if (put === 'made') return 'made';
-  const standing = await parts.store.stateOf(secret);
-  if (standing?.currentVersion !== undefined) return 'kept';
+  const secretState = await options.store.stateOf(secret);
+  if (secretState?.currentVersion !== undefined) return 'kept';
   throw new Error(`secret ${secret.name} was initialized earlier but has no current version: restore one manually`);
 }
 
 /** Generates a new value for a secret. @throws Error if a secret that it depends on is empty. */
-export async function makeValue(
+export async function generateSecretValue(
   { kind, shortName, identity }: DeclaredSecret,
   {
     store,
     environment,
     now,
     secrets,
-  }: Pick<FillParts, 'store' | 'environment' | 'now'> & { readonly secrets: readonly DeclaredSecret[] },
+  }: Pick<FillOptions, 'store' | 'environment' | 'now'> & { readonly secrets: readonly DeclaredSecret[] },
 ): Promise<unknown> {
-  const authority = (name: AuthorityName) => readAuthority(name, { store, secrets });
+  const authority = (name: CaName) => readCa(name, { store, secrets });
   const declared = (wanted: SecretKind): DeclaredSecret => {
     const found = secrets.find((secret) => secret.kind === wanted);
     if (found === undefined) throw new Error(`${wanted}: the environment declares no such secret`);
@@ -133,19 +133,19 @@ export async function makeValue(
     case 'token-signing':
       return createSigningSecret();
     case 'loadtest-key':
-      return { x: createPrivateHalf() };
+      return { x: generateDsaPrivateKeyHex() };
     case 'loadtest-public-key':
       return createAssertionKey((await store.read(declared('loadtest-key'), privateKeySchema)).x).publicKey;
     case 'log-authority':
-      return createLogAuthority(environment, now());
+      return createLogCa(environment, now());
     case 'log-certificate': {
       const [domainName] = identity?.domainNames ?? [];
       if (domainName === undefined) throw new TypeError(`${shortName} has no identity`);
-      const logs = await store.read(declared('log-authority'), authoritySchema);
+      const logs = await store.read(declared('log-authority'), caSecretSchema);
       return { ...(await createLogCertificate(logs, domainName, now())), authority: trustedPem(logs) };
     }
     case 'ring-authority':
-      return createAuthority(`picl-idp ${environment} ring ${shortName}`, now());
+      return createCa(`picl-idp ${environment} ring ${shortName}`, now());
     case 'ring-role': {
       return {
         username: shortName,
@@ -167,16 +167,16 @@ export async function makeValue(
 }
 
 /** Reads the CA back from the store, because a concurrent run may have stored its own CA first. */
-function readAuthority(
-  name: AuthorityName,
+function readCa(
+  name: CaName,
   { store, secrets }: { store: SecretStore; secrets: readonly DeclaredSecret[] },
-): Promise<Authority> {
+): Promise<CaSecret> {
   const secret = secrets.find(({ kind, shortName }) => kind === 'ring-authority' && shortName === name);
   if (secret === undefined) throw new Error(`ring-authority/${name}: the environment declares no such secret`);
-  return store.read(secret, authoritySchema);
+  return store.read(secret, caSecretSchema);
 }
 
-interface WaitParts {
+interface WaitOptions {
   readonly store: SecretStore;
   readonly sleep: (milliseconds: number) => Promise<void>;
   readonly now: () => number;
@@ -195,22 +195,22 @@ const POLL_MS = 2000;
 /** Waits until every replica is in sync or the timeout passes. Retries a failed replication once. */
 export async function waitForReplicas(
   secrets: readonly DeclaredSecret[],
-  { store, sleep, now, waitMsMax, onProgress }: WaitParts,
+  { store, sleep, now, waitMsMax, onProgress }: WaitOptions,
 ): Promise<readonly ReplicatedSecret[]> {
-  const until = now() + waitMsMax;
-  const asked = new Set<string>();
+  const deadline = now() + waitMsMax;
+  const retried = new Set<string>();
   for (;;) {
     const replicated: ReplicatedSecret[] = [];
     for (const secret of secrets) replicated.push({ secret, replicas: await store.replicasOf(secret) });
     const all = replicated.flatMap(({ secret, replicas }) => replicas.map((replica) => ({ secret, replica })));
     const failed = all.filter(({ replica }) => replica.state === 'failed');
-    const toAsk = failed.filter(({ secret, replica }) => !asked.has(`${secret.name} ${replica.region}`));
+    const toRetry = failed.filter(({ secret, replica }) => !retried.has(`${secret.name} ${replica.region}`));
     const inSync = all.filter(({ replica }) => replica.state === 'in-sync').length;
     onProgress({ inSync, of: all.length });
-    const settled = inSync + failed.length - toAsk.length === all.length;
-    if (settled || now() >= until) return replicated;
-    for (const { secret, replica } of toAsk) {
-      asked.add(`${secret.name} ${replica.region}`);
+    const settled = inSync + failed.length - toRetry.length === all.length;
+    if (settled || now() >= deadline) return replicated;
+    for (const { secret, replica } of toRetry) {
+      retried.add(`${secret.name} ${replica.region}`);
       await store.replicateAgain(secret, replica.region);
     }
     await sleep(POLL_MS);

@@ -1,6 +1,6 @@
 /** Runs `picl-idp keys init` and prints its progress. */
 
-import { EXIT_FAULT, EXIT_OK, type Output } from '../../app/operator/options.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/operator/options.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { requireAccount } from '../account.ts';
@@ -41,14 +41,14 @@ export async function initKeys(
     };
     const filled = await fillSecrets(secrets, { store, environment: name, now: Date.now, dryRun, onFilled });
     const replicated = dryRun ? [] : await waitAndPrint(secrets, { store, json, output });
-    if (json) output.log(JSON.stringify({ environment: name, dryRun, secrets: forPrograms(filled, replicated) }));
-    return areInSync(replicated) ? EXIT_OK : EXIT_FAULT;
+    if (json) output.log(JSON.stringify({ environment: name, dryRun, secrets: toJson(filled, replicated) }));
+    return areInSync(replicated) ? EXIT_OK : EXIT_FAILURE;
   } finally {
     store.close();
   }
 }
 
-function forPrograms(filled: readonly FilledSecret[], replicated: readonly ReplicatedSecret[]) {
+function toJson(filled: readonly FilledSecret[], replicated: readonly ReplicatedSecret[]) {
   const replicasOf = new Map(replicated.map(({ secret, replicas }) => [secret.name, replicas]));
   return filled.map(({ secret: { name, kind, region }, state }) => ({
     name,

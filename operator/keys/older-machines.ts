@@ -14,8 +14,8 @@ export async function startedBefore(
 ): Promise<readonly string[]> {
   const found = await Promise.all(
     regions.map(async ({ name: region }) => {
-      const machines = await machinesOf({ environment: name, role, region });
-      return machines
+      const instances = await listInstances({ environment: name, role, region });
+      return instances
         .filter(({ LaunchTime: startedAt }) => startedAt !== undefined && startedAt.getTime() < moment)
         .map(({ InstanceId: id }) => `${id} in ${region}`);
     }),
@@ -23,13 +23,13 @@ export async function startedBefore(
   return found.flat();
 }
 
-interface MachinesPlace {
+interface InstanceFilter {
   readonly environment: string;
   readonly role: string;
   readonly region: string;
 }
 
-async function machinesOf({ environment, role, region }: MachinesPlace): Promise<readonly Instance[]> {
+async function listInstances({ environment, role, region }: InstanceFilter): Promise<readonly Instance[]> {
   const { default: sdk } = await import('@aws-sdk/client-ec2');
   return using(new sdk.EC2Client({ region }), async (client) => {
     const Filters = [
@@ -37,17 +37,17 @@ async function machinesOf({ environment, role, region }: MachinesPlace): Promise
       { Name: 'tag:picl-idp:role', Values: [role] },
       { Name: 'instance-state-name', Values: ['pending', 'running'] },
     ];
-    const machines: Instance[] = [];
+    const instances: Instance[] = [];
     try {
       for await (const { Reservations: reservations = [] } of sdk.paginateDescribeInstances(
         { client },
         { Filters },
         bounded(),
       ))
-        machines.push(...reservations.flatMap(({ Instances: those = [] }) => those));
+        instances.push(...reservations.flatMap(({ Instances: batch = [] }) => batch));
     } catch (cause) {
       throw failed(`cannot list ${role} instances in ${region}`, cause);
     }
-    return machines;
+    return instances;
   });
 }

@@ -10,9 +10,9 @@ import {
   type RingRole,
   ringLoginSchema,
 } from '../../app/operator/cluster/logins.ts';
-import { type OpenRingSession, openRingSession } from '../../app/operator/cluster/ring-session.ts';
-import { EXIT_FAULT, EXIT_OK, type Output } from '../../app/operator/options.ts';
-import { initCommand, type RingTarget } from '../cluster/target.ts';
+import { type OpenCqlSession, openCqlSession } from '../../app/operator/cluster/ring-session.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/operator/options.ts';
+import { type ClusterTarget, initCommand } from '../cluster/target.ts';
 import type { DeclaredSecret } from './declared-secrets.ts';
 import { areInSync, waitAndPrint } from './replicas.ts';
 import type { SecretStore } from './secret-store.ts';
@@ -34,7 +34,7 @@ const STATE_TEXTS: Readonly<Record<PasswordState, string>> = {
 
 /** `picl-idp keys renew --passwords`. @returns the exit code: 0 when the new passwords are in every region. */
 export async function renewAndPrint(
-  { keys, ring }: { readonly keys: KeysTarget; readonly ring: RingTarget },
+  { keys, ring }: { readonly keys: KeysTarget; readonly ring: ClusterTarget },
   { json, dryRun = false }: PasswordsOptions,
   output: Output,
 ): Promise<number> {
@@ -43,13 +43,13 @@ export async function renewAndPrint(
     const onRenewed = ({ secret, state }: RenewedPassword) => {
       if (!json) output.log(`${secret.name}: ${STATE_TEXTS[state]}`);
     };
-    const found = await renewPasswords(keys.secrets, { store, target: ring, open: openRingSession, dryRun, onRenewed });
+    const found = await renewPasswords(keys.secrets, { store, target: ring, open: openCqlSession, dryRun, onRenewed });
     const renewed = found.filter(({ state }) => state === 'renewed').map(({ secret }) => secret);
     const replicated = renewed.length === 0 ? [] : await waitAndPrint(renewed, { store, json, output });
     const rows = found.map(({ secret, state }) => ({ name: secret.name, state }));
     if (json) output.log(JSON.stringify({ environment: keys.environment, dryRun, secrets: rows }));
     else if (!dryRun) output.log(`Cassandra keeps the previous passwords until you run: ${initCommand(ring)}`);
-    return areInSync(replicated) ? EXIT_OK : EXIT_FAULT;
+    return areInSync(replicated) ? EXIT_OK : EXIT_FAILURE;
   } finally {
     store.close();
   }
@@ -66,10 +66,10 @@ export interface RenewedPassword {
   readonly state: PasswordState;
 }
 
-interface PasswordsParts {
+interface PasswordRotationDeps {
   readonly store: SecretStore;
-  readonly target: Pick<RingTarget, 'contact' | 'login' | 'named'>;
-  readonly open: OpenRingSession;
+  readonly target: Pick<ClusterTarget, 'contact' | 'login' | 'named'>;
+  readonly open: OpenCqlSession;
   readonly dryRun: boolean;
   /** Called with each secret's outcome as soon as it is known. */
   readonly onRenewed: (renewed: RenewedPassword) => void;
@@ -83,13 +83,13 @@ interface PasswordsParts {
  */
 export async function renewPasswords(
   secrets: readonly DeclaredSecret[],
-  { store, dryRun, onRenewed, ...parts }: PasswordsParts,
+  { store, dryRun, onRenewed, ...deps }: PasswordRotationDeps,
 ): Promise<readonly RenewedPassword[]> {
   const found: { secret: DeclaredSecret; version: string; isKnown: boolean }[] = [];
   for (const secret of secrets.filter(({ kind }) => kind === 'ring-role')) {
     const version = (await store.stateOf(secret))?.currentVersion;
     if (version === undefined) throw new ClusterRefused(`secret ${secret.name} has no value: run picl-idp keys init`);
-    found.push({ secret, version, isKnown: await knowsNewest(secret.shortName as RingRole, parts) });
+    found.push({ secret, version, isKnown: await acceptsNewestPassword(secret.shortName as RingRole, deps) });
   }
   const renewed: RenewedPassword[] = [];
   for (const { secret, version, isKnown } of found) {
@@ -111,18 +111,20 @@ export async function renewPasswords(
  * Lists the roles whose newest password is not yet applied.
  * @throws ClusterRefused if Cassandra rejects both passwords of a role.
  */
-export async function rolesThatWait(parts: Pick<PasswordsParts, 'target' | 'open'>): Promise<readonly RingRole[]> {
+export async function rolesWithPendingPassword(
+  deps: Pick<PasswordRotationDeps, 'target' | 'open'>,
+): Promise<readonly RingRole[]> {
   const waiting: RingRole[] = [];
-  for (const role of RING_ROLES) if (!(await knowsNewest(role, parts))) waiting.push(role);
+  for (const role of RING_ROLES) if (!(await acceptsNewestPassword(role, deps))) waiting.push(role);
   return waiting;
 }
 
 /** Whether Cassandra accepts the role's newest password. @throws ClusterRefused if it rejects both passwords. */
-async function knowsNewest(
+async function acceptsNewestPassword(
   role: RingRole,
-  { target, open }: Pick<PasswordsParts, 'target' | 'open'>,
+  { target, open }: Pick<PasswordRotationDeps, 'target' | 'open'>,
 ): Promise<boolean> {
-  const takes = async (login: RingLogin) => {
+  const canLogIn = async (login: RingLogin) => {
     try {
       await (await open(target.contact, login)).close();
       return true;
@@ -132,8 +134,8 @@ async function knowsNewest(
     }
   };
   const login = await target.login(role);
-  if (await takes(newestOf(login))) return true;
-  if (login.before !== undefined && (await takes({ ...newestOf(login), ...login.before }))) return false;
+  if (await canLogIn(newestOf(login))) return true;
+  if (login.before !== undefined && (await canLogIn({ ...newestOf(login), ...login.before }))) return false;
   throw new ClusterRefused(
     `Cassandra rejects every password in the secret of role ${role}: run ${initCommand(target)}`,
   );

@@ -2,10 +2,16 @@
  * `picl-idp keys renew`: reissues the Cassandra and log-shipping certificates from the existing CAs before they expire.
  */
 
-import { EXIT_FAULT, EXIT_OK, type Output } from '../../app/operator/options.ts';
-import { type CertificateLife, dayOf, daysUntil, hasCertificates, readCertificateLife } from './certificates.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/operator/options.ts';
+import {
+  type CertificateValidity,
+  daysUntil,
+  formatDate,
+  hasCertificates,
+  readCertificateValidity,
+} from './certificates.ts';
 import type { DeclaredSecret } from './declared-secrets.ts';
-import { makeValue } from './fill.ts';
+import { generateSecretValue } from './fill.ts';
 import { areInSync, waitAndPrint } from './replicas.ts';
 import type { SecretStore } from './secret-store.ts';
 import type { KeysTarget } from './target.ts';
@@ -16,7 +22,7 @@ const DAYS_LEFT_MIN = 180;
  * Certificates issued in the last hour are skipped, so an interrupted run resumes. `notBefore` is backdated by another
  * hour.
  */
-const JUST_MADE_MS = 2 * 3_600_000;
+const RECENTLY_ISSUED_MS = 2 * 3_600_000;
 
 export interface RenewOptions {
   readonly json: boolean;
@@ -58,13 +64,13 @@ export async function renewCertificates(
       }));
       output.log(JSON.stringify({ environment, dryRun, secrets: rows }));
     }
-    return areInSync(replicated) ? EXIT_OK : EXIT_FAULT;
+    return areInSync(replicated) ? EXIT_OK : EXIT_FAILURE;
   } finally {
     store.close();
   }
 }
 
-interface RenewParts {
+interface RenewDeps {
   readonly store: SecretStore;
   readonly environment: string;
   readonly now: () => number;
@@ -82,19 +88,19 @@ interface RenewParts {
  */
 export async function renewSecrets(
   secrets: readonly DeclaredSecret[],
-  { all, dryRun, onRenewed, ...parts }: RenewParts,
+  { all, dryRun, onRenewed, ...deps }: RenewDeps,
 ): Promise<readonly RenewedSecret[]> {
-  const { store, now } = parts;
+  const { store, now } = deps;
   // Renew the earliest-expiring certificate last, so that a renewal is still due after an interruption.
-  const lives = [...(await readLives(secrets, parts))].sort(([, one], [, other]) => other.until - one.until);
-  const areDue = all || lives.some(([, { until }]) => daysUntil(until, now()) < DAYS_LEFT_MIN);
+  const validities = [...(await readValidities(secrets, deps))].sort(([, one], [, other]) => other.until - one.until);
+  const areDue = all || validities.some(([, { until }]) => daysUntil(until, now()) < DAYS_LEFT_MIN);
   const found: RenewedSecret[] = [];
-  for (const [secret, { since, until }] of lives) {
-    const isDue = areDue && now() - since > JUST_MADE_MS;
+  for (const [secret, { since, until }] of validities) {
+    const isDue = areDue && now() - since > RECENTLY_ISSUED_MS;
     let renewed: RenewedSecret = { secret, state: isDue ? 'would-renew' : 'kept', until };
     if (isDue && !dryRun) {
-      await store.replace(secret, await makeValue(secret, { ...parts, secrets }));
-      renewed = { secret, state: 'renewed', until: (await readCertificateLife(secret, store)).until };
+      await store.replace(secret, await generateSecretValue(secret, { ...deps, secrets }));
+      renewed = { secret, state: 'renewed', until: (await readCertificateValidity(secret, store)).until };
     }
     found.push(renewed);
     onRenewed(renewed);
@@ -102,20 +108,22 @@ export async function renewSecrets(
   return found;
 }
 
-async function readLives(
+async function readValidities(
   secrets: readonly DeclaredSecret[],
-  { store, environment }: Pick<RenewParts, 'store' | 'environment'>,
-): Promise<readonly (readonly [DeclaredSecret, CertificateLife])[]> {
-  const lives: (readonly [DeclaredSecret, CertificateLife])[] = [];
+  { store, environment }: Pick<RenewDeps, 'store' | 'environment'>,
+): Promise<readonly (readonly [DeclaredSecret, CertificateValidity])[]> {
+  const validities: (readonly [DeclaredSecret, CertificateValidity])[] = [];
   for (const secret of secrets.filter(hasCertificates)) {
     if ((await store.stateOf(secret))?.currentVersion === undefined)
       throw new Error(`secret ${secret.name} has no value: npx picl-idp keys init ${environment}`);
-    lives.push([secret, await readCertificateLife(secret, store)]);
+    validities.push([secret, await readCertificateValidity(secret, store)]);
   }
-  return lives;
+  return validities;
 }
 
 function stateText({ state, until }: RenewedSecret): string {
-  if (state === 'renewed') return `renewed, valid until ${dayOf(until)}`;
-  return state === 'kept' ? `unchanged, valid until ${dayOf(until)}` : `would be renewed, expires on ${dayOf(until)}`;
+  if (state === 'renewed') return `renewed, valid until ${formatDate(until)}`;
+  return state === 'kept'
+    ? `unchanged, valid until ${formatDate(until)}`
+    : `would be renewed, expires on ${formatDate(until)}`;
 }

@@ -1,30 +1,30 @@
 /** Runs the CA rotation steps of `picl-idp keys authorities` and prints their progress. */
 
-import { openRingSession } from '../../app/operator/cluster/ring-session.ts';
-import { EXIT_FAULT, EXIT_OK, type Output } from '../../app/operator/options.ts';
-import { initCommand, type RingTarget } from '../cluster/target.ts';
+import { openCqlSession } from '../../app/operator/cluster/ring-session.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/operator/options.ts';
+import { type ClusterTarget, initCommand } from '../cluster/target.ts';
 import {
-  type AuthoritiesParts,
+  type CaRotationDeps,
   prepareAuthorities,
   promoteAuthorities,
   readAuthorities,
   retireAuthorities,
 } from './authorities.ts';
-import type { AuthoritiesStep } from './authorities-command.ts';
-import { type Authority, endOf } from './authority.ts';
-import { dayOf } from './certificates.ts';
+import type { CaRotationStep } from './authorities-command.ts';
+import { type CaSecret, caExpiresAt } from './authority.ts';
+import { formatDate } from './certificates.ts';
 import type { DeclaredSecret } from './declared-secrets.ts';
-import { rolesThatWait } from './passwords.ts';
+import { rolesWithPendingPassword } from './passwords.ts';
 import { areInSync, waitAndPrint } from './replicas.ts';
 import type { KeysTarget } from './target.ts';
 
 interface Step {
-  readonly run: (parts: AuthoritiesParts) => Promise<void>;
+  readonly run: (parts: CaRotationDeps) => Promise<void>;
   /** Instructions printed after the step. */
   readonly next: readonly string[];
 }
 
-const STEPS: Readonly<Record<AuthoritiesStep, Step>> = {
+const STEPS: Readonly<Record<CaRotationStep, Step>> = {
   prepare: {
     run: prepareAuthorities,
     next: [
@@ -50,8 +50,8 @@ interface PrintOptions {
  * @throws ClusterRefused if a precondition of the step is not met.
  */
 export async function takeStep(
-  name: AuthoritiesStep,
-  { keys, ring }: { readonly keys: KeysTarget; readonly ring: RingTarget },
+  name: CaRotationStep,
+  { keys, ring }: { readonly keys: KeysTarget; readonly ring: ClusterTarget },
   { json, output }: PrintOptions,
 ): Promise<number> {
   const { secrets, environment, startedBefore } = keys;
@@ -65,7 +65,7 @@ export async function takeStep(
         return node === undefined ? undefined : hosts.ask(node, 'certificates');
       },
       pendingPasswords: async () => {
-        const waiting = await rolesThatWait({ target: ring, open: openRingSession });
+        const waiting = await rolesWithPendingPassword({ target: ring, open: openCqlSession });
         if (waiting.length === 0) return undefined;
         return `the newest password of ${waiting.join(', ')} is not yet applied to Cassandra: first run ${initCommand(ring)}`;
       },
@@ -77,7 +77,7 @@ export async function takeStep(
     const replicated = written.size === 0 ? [] : await waitAndPrint([...written], { store, json, output });
     if (json) output.log(JSON.stringify({ environment, step: name, written: [...written].map((one) => one.name) }));
     else for (const line of STEPS[name].next) output.log(line);
-    return areInSync(replicated) ? EXIT_OK : EXIT_FAULT;
+    return areInSync(replicated) ? EXIT_OK : EXIT_FAILURE;
   } finally {
     store.close();
     await hosts.close();
@@ -91,19 +91,20 @@ export async function showAuthorities(
   const store = await openStore();
   try {
     const rows = [...(await readAuthorities({ secrets, store }))].map(([{ name }, authority]) => ({
-      ...{ name, until: endOf(authority), next: nextStep(authority) },
+      ...{ name, until: caExpiresAt(authority), next: nextStep(authority) },
     }));
     if (json) {
       const authorities = rows.map((row) => ({ ...row, until: new Date(row.until).toISOString() }));
       output.log(JSON.stringify({ environment, authorities }));
     } else
-      for (const { name, until, next } of rows) output.log(`${name}: valid until ${dayOf(until)}; next step: ${next}`);
+      for (const { name, until, next } of rows)
+        output.log(`${name}: valid until ${formatDate(until)}; next step: ${next}`);
   } finally {
     store.close();
   }
 }
 
-function nextStep({ next, previousPem }: Authority): AuthoritiesStep {
+function nextStep({ next, previousPem }: CaSecret): CaRotationStep {
   if (next !== undefined) return 'promote';
   return previousPem === undefined ? 'prepare' : 'retire';
 }

@@ -7,7 +7,7 @@ import { type ReplicatedSecret, waitForReplicas } from './fill.ts';
 import type { SecretStore } from './secret-store.ts';
 
 /** Replication normally takes seconds, so a longer delay is reported to the operator. */
-const REPLICATION_MS_MAX = 180_000;
+const REPLICATION_TIMEOUT_MS = 180_000;
 
 export function areInSync(replicated: readonly ReplicatedSecret[]): boolean {
   return replicated.every(({ replicas }) => replicas.every(({ state }) => state === 'in-sync'));
@@ -22,16 +22,16 @@ export async function waitAndPrint(
     store,
     sleep,
     now: Date.now,
-    waitMsMax: REPLICATION_MS_MAX,
+    waitMsMax: REPLICATION_TIMEOUT_MS,
     onProgress: ({ inSync, of }) => progress.print(`replicas in other regions: ${inSync} of ${of} in sync`),
   });
   progress.end();
-  const lacking = replicated.flatMap(({ secret, replicas }) =>
+  const outOfSync = replicated.flatMap(({ secret, replicas }) =>
     replicas.filter(({ state }) => state !== 'in-sync').map((replica) => ({ secret, replica })),
   );
   const count = replicated.reduce((sum, { replicas }) => sum + replicas.length, 0);
-  if (!json && count > 0 && lacking.length === 0) output.log(`${count} replicas in other regions are in sync`);
-  for (const { secret, replica } of lacking) {
+  if (!json && count > 0 && outOfSync.length === 0) output.log(`${count} replicas in other regions are in sync`);
+  for (const { secret, replica } of outOfSync) {
     output.error(`${secret.name}: the replica in ${replica.region} is not in sync (${replica.detail}); run this again`);
   }
   return replicated;

@@ -134,16 +134,16 @@ export async function openSecretStore(): Promise<SecretStore> {
     },
 
     async replicasOf(secret) {
-      const here = await describe(secret.name, secret.region);
+      const primary = await describe(secret.name, secret.region);
       return Promise.all(
         secret.replicaRegions.map(async (region): Promise<ReplicaState> => {
-          const status = here?.ReplicationStatus?.findLast(({ Region: of }) => of === region);
+          const status = primary?.ReplicationStatus?.findLast(({ Region: of }) => of === region);
           const detail = status?.StatusMessage ?? status?.Status ?? 'the replica does not exist';
           if (status?.Status === 'Failed') return { region, state: 'failed', detail };
           if (status?.Status !== 'InSync') return { region, state: 'waiting', detail };
           // Confirm against the replica itself, which instances in that region read.
-          const there = await describe(secret.name, region);
-          const same = there !== undefined && currentVersionOf(there) === (here && currentVersionOf(here));
+          const replica = await describe(secret.name, region);
+          const same = replica !== undefined && currentVersionOf(replica) === (primary && currentVersionOf(primary));
           return { region, state: same ? 'in-sync' : 'waiting', detail };
         }),
       );
@@ -194,8 +194,8 @@ function hashOf(text: string): string {
 function parseValue<Schema extends z.ZodType>(name: string, text: string | undefined, schema: Schema): z.infer<Schema> {
   const parsed = schema.safeParse(parseJson(text ?? ''));
   if (parsed.success) return parsed.data;
-  const members = parsed.error.issues.map(({ path, code }) => `${path.join('.') || '(root)'} (${code})`);
-  throw new Error(`secret ${name} has invalid fields: ${members.join(', ')}`);
+  const fields = parsed.error.issues.map(({ path, code }) => `${path.join('.') || '(root)'} (${code})`);
+  throw new Error(`secret ${name} has invalid fields: ${fields.join(', ')}`);
 }
 
 function parseJson(text: string): unknown {

@@ -5,7 +5,7 @@ import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { requireAccount } from '../account.ts';
 import { readRingFile } from '../cluster/ring-file.ts';
-import { requireOne, type TargetOptions } from '../cluster/target.ts';
+import { requireSingleTarget, type TargetOptions } from '../cluster/target.ts';
 import { type DeclaredSecret, declaredSecrets } from './declared-secrets.ts';
 import { openFileStore } from './file-store.ts';
 import { openSecretStore, type SecretStore } from './secret-store.ts';
@@ -44,13 +44,13 @@ export function environmentKeys(environment: Environment): KeysTarget {
 }
 
 /** @throws ClusterRefused listing every invalid field of the file. */
-function ringFileKeys(file: string): KeysTarget {
+function clusterFileKeys(file: string): KeysTarget {
   const { secretsFolder, regions, witness } = readRingFile(file);
   const nodes = [...regions, ...(witness === undefined ? [] : [witness])].flatMap((one) => one.nodes);
   return {
     named: `--ring ${file}`,
-    environment: RING_OF_FILE,
-    secrets: secretsOfRing(nodes),
+    environment: CLUSTER_FILE_ENVIRONMENT,
+    secrets: clusterSecrets(nodes),
     openStore: async () => openFileStore(secretsFolder),
     // The file describes only Cassandra nodes.
     startedBefore: async () => [],
@@ -58,16 +58,16 @@ function ringFileKeys(file: string): KeysTarget {
 }
 
 /** The environment name in the CAs of a cluster given by `--ring FILE`. */
-export const RING_OF_FILE = 'test';
+export const CLUSTER_FILE_ENVIRONMENT = 'test';
 const ZONE = 'ring.test';
 
 /** Declares the secrets of a standalone Cassandra cluster. */
-export function secretsOfRing(
+export function clusterSecrets(
   nodes: readonly { readonly name: string; readonly address: string }[],
 ): readonly DeclaredSecret[] {
   const declared = (kind: DeclaredSecret['kind'], shortName: string): DeclaredSecret => ({
     ...{ name: `${kind}/${shortName}`, shortName, kind, identity: undefined },
-    ...{ stackName: RING_OF_FILE, region: 'us-east-1', replicaRegions: [] },
+    ...{ stackName: CLUSTER_FILE_ENVIRONMENT, region: 'us-east-1', replicaRegions: [] },
   });
   return [
     ...['nodes', 'clients'].map((name) => declared('ring-authority', name)),
@@ -81,8 +81,8 @@ export function secretsOfRing(
 
 /** @throws ClusterRefused unless exactly one of `environment` and `ring` is set. */
 export async function openKeysTarget({ environment, ring }: Omit<TargetOptions, 'contact'>): Promise<KeysTarget> {
-  requireOne({ environment, ring });
-  if (ring !== undefined) return ringFileKeys(ring);
+  requireSingleTarget({ environment, ring });
+  if (ring !== undefined) return clusterFileKeys(ring);
   const { loadEnvironment } = await import('../../regions/environments.ts');
   return environmentKeys(loadEnvironment(environment ?? ''));
 }

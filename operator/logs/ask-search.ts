@@ -7,7 +7,7 @@ import type { SearchConnection } from './connection.ts';
 
 export const METHODS = ['GET', 'POST', 'PUT', 'DELETE'] as const;
 
-export interface Question {
+export interface SearchRequest {
   readonly method: (typeof METHODS)[number];
   /** May include a query string. The leading slash is optional. */
   readonly path: string;
@@ -16,16 +16,16 @@ export interface Question {
 }
 
 /** @throws Error if OpenSearch rejects the request */
-export async function askAndPrint(
+export async function sendAndPrint(
   { call, close }: SearchConnection,
-  { method, path, body }: Question,
+  { method, path, body }: SearchRequest,
   output: Output,
 ): Promise<void> {
   try {
-    const answer = await call(method, `/${path.replace(/^\/+/, '')}`, { body });
+    const response = await call(method, `/${path.replace(/^\/+/, '')}`, { body });
     // Some APIs, such as `_cat`, respond with plain text.
     output.log(
-      escapeForTerminal(answer.body === undefined ? answer.text.trimEnd() : JSON.stringify(answer.body, null, 2)),
+      escapeForTerminal(response.body === undefined ? response.text.trimEnd() : JSON.stringify(response.body, null, 2)),
     );
   } finally {
     await close();

@@ -5,9 +5,9 @@
 
 import { Argument, Command, Option } from 'commander';
 import {
+  buildLogsCommand,
   type FilesOptions,
   findCommand,
-  logsOf,
   openFiles,
   runFind,
   runTail,
@@ -16,36 +16,36 @@ import {
 import type { FindOptions, LinesOptions } from '../../app/log-search/options.ts';
 import type { LineSource } from '../../app/log-search/source.ts';
 import { jsonOption, originOf } from '../../app/operator/options.ts';
-import { askAndPrint, METHODS, type Question, readJson } from './ask-search.ts';
+import { METHODS, readJson, type SearchRequest, sendAndPrint } from './ask-search.ts';
 import type { SearchConnection } from './connection.ts';
 import type { InitOptions } from './init.ts';
 
-interface PlaceOptions extends FilesOptions {
+interface SourceOptions extends FilesOptions {
   readonly url?: string;
 }
 
 /** The command to run on an instance, where the release's CLI is not on the PATH. */
-const ON_MACHINE =
+const INSTANCE_COMMAND =
   'sudo /opt/picl-idp/node/bin/node /opt/picl-idp/release/picl-idp.js logs find --files /var/log/picl-idp';
-const PLACES = '\nWithout an environment, it reads the log files of a box on this host.';
+const SOURCE_HELP = '\nWithout an environment, it reads the log files of a box on this host.';
 
 export function logsOfEnvironmentsCommand(): Command {
-  const find = withPlaces(findCommand()).action(
-    (environment: string | undefined, options: FindOptions & PlaceOptions) =>
+  const find = withSourceOptions(findCommand()).action(
+    (environment: string | undefined, options: FindOptions & SourceOptions) =>
       runFind(options, () => openLines(environment, options)),
   );
-  const tail = withPlaces(tailCommand()).action(
-    (environment: string | undefined, options: LinesOptions & PlaceOptions) =>
+  const tail = withSourceOptions(tailCommand()).action(
+    (environment: string | undefined, options: LinesOptions & SourceOptions) =>
       runTail(options, () => openLines(environment, options)),
   );
-  return logsOf({ find, tail }, initCommand(), searchCommand());
+  return buildLogsCommand({ find, tail }, initCommand(), searchCommand());
 }
 
-function withPlaces(command: Command): Command {
+function withSourceOptions(command: Command): Command {
   return command
     .argument('[environment]', 'the environment to query, for example prod')
     .addOption(urlOption())
-    .addHelpText('after', PLACES);
+    .addHelpText('after', SOURCE_HELP);
 }
 
 function urlOption(): Option {
@@ -87,14 +87,14 @@ function searchCommand(): Command {
     .action(
       async (
         environment: string,
-        method: Question['method'],
+        method: SearchRequest['method'],
         path: string,
         { url, body }: { readonly url?: string; readonly body?: unknown },
-      ) => askAndPrint(await openSearch(environment, url), { method, path, body }, console),
+      ) => sendAndPrint(await openSearch(environment, url), { method, path, body }, console),
     );
 }
 
-async function openLines(name: string | undefined, options: PlaceOptions): Promise<LineSource> {
+async function openLines(name: string | undefined, options: SourceOptions): Promise<LineSource> {
   const { url } = options;
   if (name === undefined && url === undefined) return openFiles(options);
   const { searchLines } = await import('./search-lines.ts');
@@ -110,6 +110,6 @@ async function openSearch(name: string, url: string | undefined): Promise<Search
   const environment = loadEnvironment(name);
   if ('twoRegions' in environment.shape) return connectToEnvironment(environment);
   throw new Error(
-    `${environment.name} is a single instance without OpenSearch: open an SSM session on it and run ${ON_MACHINE}`,
+    `${environment.name} is a single instance without OpenSearch: open an SSM session on it and run ${INSTANCE_COMMAND}`,
   );
 }

@@ -15,13 +15,17 @@ import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { openSearchSession } from './session.ts';
 
-const CALL_MS_MAX = 60_000;
+const REQUEST_TIMEOUT_MS = 60_000;
 /** Far more than an operator can read. */
-const ANSWER_BYTES_MAX = 2 ** 28;
-const LIMITS = { headersTimeout: CALL_MS_MAX, bodyTimeout: CALL_MS_MAX, maxResponseSize: ANSWER_BYTES_MAX };
+const MAX_RESPONSE_BYTES = 2 ** 28;
+const LIMITS = {
+  headersTimeout: REQUEST_TIMEOUT_MS,
+  bodyTimeout: REQUEST_TIMEOUT_MS,
+  maxResponseSize: MAX_RESPONSE_BYTES,
+};
 const REASON_CHARACTERS_MAX = 500;
 
-export interface SearchAnswer {
+export interface SearchResponse {
   readonly statusCode: number;
   readonly text: string;
   /** Undefined if the response is not JSON. */
@@ -30,7 +34,7 @@ export interface SearchAnswer {
 
 export interface SearchConnection {
   /** @throws Error if there is no response, or the status is 400 or above and not in `allowed` */
-  call(method: AwsRequest['method'], path: string, options?: CallOptions): Promise<SearchAnswer>;
+  call(method: AwsRequest['method'], path: string, options?: CallOptions): Promise<SearchResponse>;
   close(): Promise<void>;
 }
 
@@ -68,13 +72,13 @@ export async function connectToEnvironment(environment: Environment): Promise<Se
   }
 }
 
-interface Parts {
+interface ConnectionDeps {
   readonly client: Client;
   readonly sign?: SignRequest;
   readonly close: () => Promise<void>;
 }
 
-function connection(base: URL, { client, sign, close }: Parts): SearchConnection {
+function connection(base: URL, { client, sign, close }: ConnectionDeps): SearchConnection {
   const prefix = base.href.replace(/\/+$/, '');
   return {
     call: async (method, path, { body: content, headers: others = {}, allowed = [] } = {}) => {
@@ -82,7 +86,7 @@ function connection(base: URL, { client, sign, close }: Parts): SearchConnection
       const body = content === undefined ? '' : JSON.stringify(content);
       const headers = { ...(body === '' ? {} : { 'content-type': 'application/json' }), ...others };
       const bodyHash = createHash('sha256').update(body).digest('hex');
-      const answer = await client
+      const response = await client
         .request({
           method,
           path: url.pathname + url.search,
@@ -92,15 +96,15 @@ function connection(base: URL, { client, sign, close }: Parts): SearchConnection
         .catch((cause: unknown) => {
           throw new Error(`OpenSearch at ${url.host} is not responding`, { cause });
         });
-      const text = await answer.body.text();
-      const { statusCode } = answer;
+      const text = await response.body.text();
+      const { statusCode } = response;
       if (statusCode >= 400 && !allowed.includes(statusCode)) {
         const reason = text.slice(0, REASON_CHARACTERS_MAX);
         throw new Error(
           `OpenSearch at ${url.host} responded to ${method} ${url.pathname} with ${statusCode}: ${reason}`,
         );
       }
-      return { statusCode, text, body: jsonOf(text) };
+      return { statusCode, text, body: tryParseJson(text) };
     },
     close: async () => {
       await client.destroy();
@@ -109,7 +113,7 @@ function connection(base: URL, { client, sign, close }: Parts): SearchConnection
   };
 }
 
-function jsonOf(text: string): unknown {
+function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

@@ -5,7 +5,7 @@ import type { Output } from '../../app/operator/options.ts';
 import { LINES_INDEX } from '../../app/platform/log-fields.ts';
 import { twoRegionsOf } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { connectTo, connectToEnvironment, type SearchAnswer, type SearchConnection } from './connection.ts';
+import { connectTo, connectToEnvironment, type SearchConnection, type SearchResponse } from './connection.ts';
 import { retentionPolicy } from './retention.ts';
 import { savedObjects } from './saved-objects.ts';
 import { linesMapping, linesTemplate } from './template.ts';
@@ -17,23 +17,23 @@ export interface InitOptions {
 
 type State = 'made' | 'changed' | 'already' | 'missing';
 
-const SAID: Readonly<Record<State, string>> = {
+const STATE_LABELS: Readonly<Record<State, string>> = {
   made: 'created',
   changed: 'changed',
   already: 'up to date',
   missing: 'not supported by this OpenSearch',
 };
 /** The error, with status 400, for the API of a missing plugin. Amazon OpenSearch Service has all required plugins. */
-const NO_SUCH_PART = /^no handler found/;
+const MISSING_PLUGIN = /^no handler found/;
 
 /** An OpenSearch resource that this command manages. */
-interface Part {
+interface ManagedResource {
   readonly name: string;
   /** The desired state. The resource is rewritten when its hash changes. */
   readonly definition: unknown;
   readonly path: string;
   /** @param mark the definition's hash, stored with the resource to detect changes */
-  write(mark: string, before: SearchAnswer): Promise<void>;
+  write(mark: string, before: SearchResponse): Promise<void>;
 }
 
 /** Idempotent: a resource is written only if it is missing or differs from this release's definition. */
@@ -48,10 +48,10 @@ export async function initializeAndPrint(
   try {
     const states: Record<string, State> = {};
     // The template comes last, because log routers start indexing as soon as it exists.
-    for (const part of [retention(connection, search), dashboards(connection), template(connection, search)]) {
-      const state = await bring(part, connection);
-      states[part.name] = state;
-      if (!json) output.log(`${part.name}: ${SAID[state]}`);
+    for (const resource of [retention(connection, search), dashboards(connection), template(connection, search)]) {
+      const state = await reconcile(resource, connection);
+      states[resource.name] = state;
+      if (!json) output.log(`${resource.name}: ${STATE_LABELS[state]}`);
     }
     if (json) output.log(JSON.stringify({ environment: environment.name, ...states }));
   } finally {
@@ -59,20 +59,20 @@ export async function initializeAndPrint(
   }
 }
 
-async function bring({ definition, path, write }: Part, { call }: SearchConnection): Promise<State> {
+async function reconcile({ definition, path, write }: ManagedResource, { call }: SearchConnection): Promise<State> {
   const before = await call('GET', path, { allowed: [400, 404] });
   if (before.statusCode === 400) {
-    if (NO_SUCH_PART.test(String(Object(before.body).error))) return 'missing';
+    if (MISSING_PLUGIN.test(String(Object(before.body).error))) return 'missing';
     throw new Error(`OpenSearch rejected GET ${path}: ${JSON.stringify(before.body)}`);
   }
   const mark = `definition ${createHash('sha256').update(JSON.stringify(definition)).digest('hex').slice(0, 12)}`;
-  const isThere = before.statusCode !== 404;
-  if (isThere && JSON.stringify(before.body).includes(mark)) return 'already';
+  const exists = before.statusCode !== 404;
+  if (exists && JSON.stringify(before.body).includes(mark)) return 'already';
   await write(mark, before);
-  return isThere ? 'changed' : 'made';
+  return exists ? 'changed' : 'made';
 }
 
-function template({ call }: SearchConnection, size: { readonly machines: number }): Part {
+function template({ call }: SearchConnection, size: { readonly machines: number }): ManagedResource {
   const definition = linesTemplate(size);
   const path = `/_index_template/${LINES_INDEX}`;
   return {
@@ -88,7 +88,7 @@ function template({ call }: SearchConnection, size: { readonly machines: number 
   };
 }
 
-function retention({ call }: SearchConnection, size: { readonly daysKept: number }): Part {
+function retention({ call }: SearchConnection, size: { readonly daysKept: number }): ManagedResource {
   const definition = retentionPolicy(size);
   const path = `/_plugins/_ism/policies/${LINES_INDEX}`;
   return {
@@ -111,7 +111,7 @@ function retention({ call }: SearchConnection, size: { readonly daysKept: number
   };
 }
 
-function dashboards({ call }: SearchConnection): Part {
+function dashboards({ call }: SearchConnection): ManagedResource {
   const definition = savedObjects();
   const api = '/_dashboards/api/saved_objects';
   return {

@@ -34,7 +34,7 @@ function savedSearch(view: View): SavedObject {
     type: 'search',
     id: idOf(view),
     attributes: {
-      title: view.article,
+      title: view.runbookEntry,
       description: '',
       hits: 0,
       columns: ['msg', ...view.columns],
@@ -47,7 +47,7 @@ function savedSearch(view: View): SavedObject {
 }
 
 function table(view: View): SavedObject {
-  const title = `${view.article}: lines by ${view.countBy.join(' and ')}`;
+  const title = `${view.runbookEntry}: lines by ${view.countBy.join(' and ')}`;
   const count = { id: '1', enabled: true, type: 'count', schema: 'metric', params: {} };
   const order = { size: VALUES_MAX, order: 'desc', orderBy: '1', missingBucket: true, missingBucketLabel: '-' };
   const buckets = view.countBy.map((field, index) => ({

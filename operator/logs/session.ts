@@ -28,8 +28,8 @@ async function findRouter({ name }: Environment, region: string): Promise<string
       .catch((cause: unknown) => {
         throw failed(`cannot list the log routers in ${region}`, cause);
       });
-    const [machine] = found.flatMap(({ Instances = [] }) => Instances);
-    if (machine?.InstanceId !== undefined) return machine.InstanceId;
+    const [instance] = found.flatMap(({ Instances = [] }) => Instances);
+    if (instance?.InstanceId !== undefined) return instance.InstanceId;
     throw new Error(`no log router of ${name} is running in ${region}, and OpenSearch is reachable only through one`);
   });
 }

@@ -1,6 +1,6 @@
 /** Generates the OpenSearch index template from the logger's field definitions. */
 
-import { AGENT_FIELDS, LINE_FIELDS, LINES_INDEX, type LogField, OWN_FIELDS } from '../../app/platform/log-fields.ts';
+import { AGENT_FIELDS, LINE_FIELDS, LINES_INDEX, LOGGER_FIELDS, type LogField } from '../../app/platform/log-fields.ts';
 
 /** Lucene rejects a whole document if a term exceeds 32,766 bytes. */
 const KEYWORD_CHARACTERS_MAX = 8191;
@@ -35,7 +35,7 @@ export function linesTemplate({ machines }: { readonly machines: number }) {
 }
 
 export function linesMapping(): ObjectMapping {
-  return mappingOf(Object.entries({ ...LINE_FIELDS, ...AGENT_FIELDS, ...OWN_FIELDS }));
+  return mappingOf(Object.entries({ ...LINE_FIELDS, ...AGENT_FIELDS, ...LOGGER_FIELDS }));
 }
 
 function mappingOf(fields: readonly (readonly [string, LogField])[]): ObjectMapping {

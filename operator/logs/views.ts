@@ -4,7 +4,7 @@ export interface View {
   /** Part of the saved objects' ids. */
   readonly id: string;
   /** The heading of the runbook entry. */
-  readonly article: string;
+  readonly runbookEntry: string;
   /** In Lucene query syntax, which the OpenSearch API also accepts. */
   readonly query: string;
   /** Fields to show in addition to time and message. */
@@ -16,14 +16,14 @@ export interface View {
 export const VIEWS: readonly View[] = [
   {
     id: 'webhead-errors',
-    article: 'Webhead 5xx rate is high',
+    runbookEntry: 'Webhead 5xx rate is high',
     query: 'role:webhead AND (level:>=40 OR statusCode:>=500)',
     columns: ['errno', 'route', 'reason', 'err.message', 'requestId'],
     countBy: ['errno', 'route'],
   },
   {
     id: 'webhead-slow',
-    article: 'Webhead latency is high',
+    runbookEntry: 'Webhead latency is high',
     // Read-only requests are not logged individually. They appear in the per-minute metrics line, `figures`.
     query: 'role:webhead AND (ms:>=1000 OR msg:figures)',
     columns: ['route', 'ms', 'figures', 'machine', 'requestId'],
@@ -31,14 +31,14 @@ export const VIEWS: readonly View[] = [
   },
   {
     id: 'keysigner-errors',
-    article: 'Keysigner 5xx rate is high',
+    runbookEntry: 'Keysigner 5xx rate is high',
     query: '(role:keysigner AND level:>=40) OR (role:webhead AND errno:201)',
     columns: ['role', 'reason', 'err.message', 'requestId'],
     countBy: ['role', 'err.type'],
   },
   {
     id: 'signatures',
-    article: 'Keysigner latency is high',
+    runbookEntry: 'Keysigner latency is high',
     // Query the webheads, because keysigners log the calling cluster but not the instance.
     query: 'role:webhead AND msg:request AND route:("/v1/certificate/sign" OR "/v1/oauth/token" OR "/v1/token")',
     columns: ['route', 'machine', 'statusCode', 'requestId'],
@@ -46,42 +46,42 @@ export const VIEWS: readonly View[] = [
   },
   {
     id: 'dbwriter-errors',
-    article: 'Dbwriter 5xx rate is high',
+    runbookEntry: 'Dbwriter 5xx rate is high',
     query: 'role:dbwriter AND level:>=40',
     columns: ['fault', 'reason', 'err.message', 'requestId'],
     countBy: ['err.type', 'err.code'],
   },
   {
     id: 'dbwriter-slow',
-    article: 'Dbwriter latency is high',
+    runbookEntry: 'Dbwriter latency is high',
     query: 'role:dbwriter AND ms:>=750',
     columns: ['command', 'ms', 'outcome', 'requestId'],
     countBy: ['command'],
   },
   {
     id: 'tokenserver-errors',
-    article: 'Token server 5xx rate is high',
+    runbookEntry: 'Token server 5xx rate is high',
     query: 'role:tokenserver AND level:>=40',
     columns: ['code', 'reason', 'err.message', 'requestId'],
     countBy: ['code', 'route'],
   },
   {
     id: 'queues',
-    article: 'Account events are failing repeatedly',
+    runbookEntry: 'Account events are failing repeatedly',
     query: '_exists_:queueUrl AND level:>=40',
     columns: ['role', 'queueUrl', 'err.message'],
     countBy: ['role', 'queueUrl'],
   },
   {
     id: 'bounces',
-    article: 'SES bounce rate is high',
+    runbookEntry: 'SES bounce rate is high',
     query: 'role:dbwriter AND _exists_:bounce',
     columns: ['bounce', 'outcome', 'uid'],
     countBy: ['bounce', 'outcome'],
   },
   {
     id: 'most-lines',
-    article: 'OpenSearch free storage is low',
+    runbookEntry: 'OpenSearch free storage is low',
     query: '*',
     columns: ['role', 'machine'],
     countBy: ['role', 'level'],

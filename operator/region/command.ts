@@ -2,7 +2,7 @@
 
 import { Command, Option } from 'commander';
 import { jsonOption } from '../../app/operator/options.ts';
-import { contactOption, ringOption, unreadAssemblyOption } from '../options.ts';
+import { contactOption, ignoredAssemblyOption, ringOption } from '../options.ts';
 import type { FenceOptions } from './fence.ts';
 
 export function regionCommand(): Command {
@@ -28,7 +28,7 @@ function fenceCommand(verb: 'fence' | 'unfence', description: string): Command {
     .addOption(contactOption())
     .option('--yes', 'skip the confirmation prompt', false)
     .option('--dry-run', 'print the consequences without changing anything', false)
-    .addOption(unreadAssemblyOption())
+    .addOption(ignoredAssemblyOption())
     .addOption(jsonOption())
     .action(async (region: string, options: FenceOptions) => {
       const [{ fenceAndPrint }, { askOnTerminal }] = await Promise.all([

@@ -3,7 +3,7 @@
 import { type Replication, serialMajority } from '../../app/operator/cluster/ring-plan.ts';
 import { HINTS_HOURS } from '../cluster/alive.ts';
 
-export interface FenceMeaning {
+export interface FenceImpact {
   readonly ring: string;
   readonly region: string;
   /** The regions that keep serving. */
@@ -12,34 +12,34 @@ export interface FenceMeaning {
   readonly claims: Replication;
 }
 
-export function fenceMeans({ ring, region, others, claims }: FenceMeaning): readonly string[] {
-  const going = others.join(' and ');
+export function describeFence({ ring, region, others, claims }: FenceImpact): readonly string[] {
+  const remaining = others.join(' and ');
   const { left, needed } = serialMajority(claims, region);
-  const decisions =
+  const availability =
     left >= needed
       ? `they stay available while ${region} is down (replicas left: ${left}, needed: ${needed})`
       : `they return 503 until ${region} is back, with or without a fence (replicas left: ${left}, needed: ${needed})`;
   return [
     `Effects of fencing ${region} of ${ring}:`,
-    `- Within 5 s, services in ${going} stop checking ${region} before they reject a request. No deployment is needed.`,
-    `- Writes that ${region} had not replicated are missing in ${going} until it returns. Requests that need them are rejected instead of getting 503.`,
+    `- Within 5 s, services in ${remaining} stop checking ${region} before they reject a request. No deployment is needed.`,
+    `- Writes that ${region} had not replicated are missing in ${remaining} until it returns. Requests that need them are rejected instead of getting 503.`,
     `- Services that still run in ${region} return 503 to every request once they read the fence.`,
-    `- Sign-up, verification, passwords and deletion need a global quorum: ${decisions}.`,
+    `- Sign-up, verification, passwords and deletion need a global quorum: ${availability}.`,
     `- The fence does not move traffic. Health checks and DNS do that.`,
   ];
 }
 
-export function unfenceMeans({ ring, region, others }: FenceMeaning): readonly string[] {
-  const going = others.join(' and ');
+export function describeUnfence({ ring, region, others }: FenceImpact): readonly string[] {
+  const remaining = others.join(' and ');
   return [
     `Effects of unfencing ${region} of ${ring}:`,
-    `- Within 5 s, services in ${going} check ${region} again before they reject a request. If it does not respond, they return 503.`,
+    `- Within 5 s, services in ${remaining} check ${region} again before they reject a request. If it does not respond, they return 503.`,
     `- Services in ${region} serve from their local data again. Sessions and passwords revoked elsewhere stay valid there until hints or a repair arrive.`,
   ];
 }
 
 /** @param command the arguments that select the cluster, such as `--environment prod`. */
-export function wayBack({ region }: FenceMeaning, command: string): readonly string[] {
+export function describeRecovery({ region }: FenceImpact, command: string): readonly string[] {
   return [
     `To recover once ${region} is available again:`,
     `1. start all Cassandra nodes in ${region} (check with picl-idp doctor);`,
@@ -49,6 +49,6 @@ export function wayBack({ region }: FenceMeaning, command: string): readonly str
   ];
 }
 
-export function afterUnfence({ region }: FenceMeaning): readonly string[] {
+export function afterUnfence({ region }: FenceImpact): readonly string[] {
   return [`Next: restore traffic to ${region}, starting with a small DNS weight.`];
 }

@@ -2,15 +2,15 @@
 
 import { ClusterRefused } from '../../app/operator/cluster/gate.ts';
 import { readReplication, regionsWithRows } from '../../app/operator/cluster/replication.ts';
-import { type RingPlan, servingRegions } from '../../app/operator/cluster/ring-plan.ts';
-import { type Consistency, openRingSession, type RingSession } from '../../app/operator/cluster/ring-session.ts';
+import { type ClusterPlan, servingRegions } from '../../app/operator/cluster/ring-plan.ts';
+import { type Consistency, type CqlSession, openCqlSession } from '../../app/operator/cluster/ring-session.ts';
 import type { Endpoint, Output } from '../../app/operator/options.ts';
 import { activeFence, type Fence } from '../../app/storage/cassandra/fences.ts';
 import { StoreUnavailable } from '../../app/storage/errors.ts';
 import { silentNodes } from '../cluster/alive.ts';
 import { openTarget } from '../cluster/target.ts';
 import { systemClock } from '../this-process.ts';
-import { afterUnfence, type FenceMeaning, fenceMeans, unfenceMeans, wayBack } from './fence-text.ts';
+import { afterUnfence, describeFence, describeRecovery, describeUnfence, type FenceImpact } from './fence-text.ts';
 
 export interface FenceOptions {
   readonly json: boolean;
@@ -28,7 +28,7 @@ interface FenceRequest {
   readonly verb: 'fence' | 'unfence';
 }
 
-interface FenceParts {
+interface FenceDeps {
   readonly output: Output;
   /** Prompts the operator. Resolves to undefined if there is no terminal. */
   readonly ask: (question: string) => Promise<string | undefined>;
@@ -52,65 +52,65 @@ const REASON_CHARACTERS_MAX = 200;
  * cases.
  */
 export async function fenceAndPrint(
-  wish: FenceRequest,
+  request: FenceRequest,
   options: FenceOptions,
-  { output, ask }: FenceParts,
+  { output, ask }: FenceDeps,
 ): Promise<void> {
   const { environment, ring, contact, json, reason = '', yes, dryRun } = options;
   if (reason.length > REASON_CHARACTERS_MAX) {
     throw new ClusterRefused(`--reason: got ${reason.length} characters, allowed: at most ${REASON_CHARACTERS_MAX}`);
   }
-  const target = await openTarget({ environment, ring, contact, awayFrom: wish.region });
+  const target = await openTarget({ environment, ring, contact, awayFrom: request.region });
   const { plan } = target;
-  refuseUnknown(wish.region, plan);
+  refuseUnknown(request.region, plan);
   const print = (lines: Iterable<string>) => {
     if (!json) for (const line of lines) output.log(line);
   };
-  const session = await openRingSession(target.contact, await target.login('operator'));
+  const session = await openCqlSession(target.contact, await target.login('operator'));
   try {
-    await refuseFromWithin(session, wish.region, plan);
-    const meaning = await meaningOf(session, wish.region, plan);
-    const outcome = await changeFence(session, wish, { plan, meaning, reason, yes, dryRun, print, ask });
+    await requireOtherRegion(session, request.region, plan);
+    const meaning = await readImpact(session, request.region, plan);
+    const outcome = await changeFence(session, request, { plan, meaning, reason, yes, dryRun, print, ask });
     const rows = await readFences(session);
-    const fenced = activeFence(rows, await regionsWithRows(session))?.region === wish.region;
+    const fenced = activeFence(rows, await regionsWithRows(session))?.region === request.region;
     // Ignore a row that contradicts the active fence, such as a fence that is inactive because an older one exists.
-    const fence = rows.find((row) => row.region === wish.region && row.fenced === fenced);
+    const fence = rows.find((row) => row.region === request.region && row.fenced === fenced);
     const { at, reason: why } = fence ?? { at: null, reason: '' };
-    if (json) output.log(JSON.stringify({ ring: plan.name, region: wish.region, outcome, fenced, at, reason: why }));
-    print(closing(wish, { outcome, fence }));
+    if (json) output.log(JSON.stringify({ ring: plan.name, region: request.region, outcome, fenced, at, reason: why }));
+    print(describeOutcome(request, { outcome, fence }));
     const command = environment === undefined ? `--ring ${ring}` : `--environment ${environment}`;
     if (outcome === 'would') return;
-    print(wish.verb === 'fence' ? wayBack(meaning, command) : afterUnfence(meaning));
+    print(request.verb === 'fence' ? describeRecovery(meaning, command) : afterUnfence(meaning));
   } finally {
     await session.close();
   }
 }
 
-interface ChangeParts extends Pick<FenceParts, 'ask'>, Pick<FenceOptions, 'yes' | 'dryRun'> {
-  readonly plan: RingPlan;
-  readonly meaning: FenceMeaning;
+interface ChangeOptions extends Pick<FenceDeps, 'ask'>, Pick<FenceOptions, 'yes' | 'dryRun'> {
+  readonly plan: ClusterPlan;
+  readonly meaning: FenceImpact;
   readonly reason: string;
   readonly print: (lines: Iterable<string>) => void;
 }
 
 async function changeFence(
-  session: RingSession,
-  wish: FenceRequest,
-  { plan, meaning, reason, yes, dryRun, print, ask }: ChangeParts,
+  session: CqlSession,
+  request: FenceRequest,
+  { plan, meaning, reason, yes, dryRun, print, ask }: ChangeOptions,
 ): Promise<Outcome> {
-  const standing = activeFence(await readFencesOfAll(session), await regionsWithRows(session));
-  const fenced = wish.verb === 'fence';
-  if ((standing?.region === wish.region) === fenced) return 'already';
-  if (fenced) refuseLastRegion(standing);
-  else await refuseOfLost(session, wish.region, plan);
-  print(fenced ? fenceMeans(meaning) : unfenceMeans(meaning));
+  const active = activeFence(await readFencesOfAll(session), await regionsWithRows(session));
+  const fenced = request.verb === 'fence';
+  if ((active?.region === request.region) === fenced) return 'already';
+  if (fenced) refuseLastRegion(active);
+  else await requireRegionUp(session, request.region, plan);
+  print(fenced ? describeFence(meaning) : describeUnfence(meaning));
   if (dryRun) return 'would';
-  if (!yes) await confirm(wish, ask);
-  await write(session, wish, reason);
+  if (!yes) await confirm(request, ask);
+  await write(session, request, reason);
   return 'done';
 }
 
-function refuseUnknown(region: string, plan: RingPlan): void {
+function refuseUnknown(region: string, plan: ClusterPlan): void {
   const serving = servingRegions(plan);
   if (serving.length < 2) throw new ClusterRefused(`${plan.name} has only one serving region, so it cannot be fenced`);
   if (serving.includes(region)) return;
@@ -118,7 +118,7 @@ function refuseUnknown(region: string, plan: RingPlan): void {
 }
 
 /** Requires a connection to another serving region, because a lost region cannot fence itself. */
-async function refuseFromWithin(session: RingSession, region: string, plan: RingPlan): Promise<void> {
+async function requireOtherRegion(session: CqlSession, region: string, plan: ClusterPlan): Promise<void> {
   const [local] = await session.read('SELECT data_center FROM system.local');
   const here = String(local?.['data_center']);
   if (here !== region && servingRegions(plan).includes(here)) return;
@@ -128,13 +128,13 @@ async function refuseFromWithin(session: RingSession, region: string, plan: Ring
 }
 
 /** There are two serving regions, so a second fence would stop the service. */
-function refuseLastRegion(standing: Fence | undefined): void {
-  if (standing === undefined) return;
-  throw new ClusterRefused(`${standing.region} is fenced: unfence it first, because one region must keep serving`);
+function refuseLastRegion(active: Fence | undefined): void {
+  if (active === undefined) return;
+  throw new ClusterRefused(`${active.region} is fenced: unfence it first, because one region must keep serving`);
 }
 
 /** Requires a quorum of the region's nodes. Otherwise, every rejection in the other regions would become a 503. */
-async function refuseOfLost(session: RingSession, region: string, plan: RingPlan): Promise<void> {
+async function requireRegionUp(session: CqlSession, region: string, plan: ClusterPlan): Promise<void> {
   const nodes = plan.nodes.filter(({ dataCentre }) => dataCentre === region);
   const silent = await silentNodes(session, { nodes, clock: systemClock });
   if (2 * (nodes.length - silent.length) > nodes.length) return;
@@ -144,7 +144,7 @@ async function refuseOfLost(session: RingSession, region: string, plan: RingPlan
   );
 }
 
-async function meaningOf(session: RingSession, region: string, plan: RingPlan): Promise<FenceMeaning> {
+async function readImpact(session: CqlSession, region: string, plan: ClusterPlan): Promise<FenceImpact> {
   const claims = await readReplication(session, 'picl_claims');
   if (claims?.strategy !== 'data-centres')
     throw new ClusterRefused('the cluster has no schema: run picl-idp cluster init');
@@ -152,7 +152,7 @@ async function meaningOf(session: RingSession, region: string, plan: RingPlan): 
   return { ring: plan.name, region, others, claims: claims.replicas };
 }
 
-async function confirm({ region, verb }: FenceRequest, ask: FenceParts['ask']): Promise<void> {
+async function confirm({ region, verb }: FenceRequest, ask: FenceDeps['ask']): Promise<void> {
   const answer = await ask(`Type the region's name to ${verb} it: `);
   if (answer === region) return;
   const why = answer === undefined ? 'there is no terminal to confirm on; pass --yes' : `got "${answer}"`;
@@ -160,7 +160,7 @@ async function confirm({ region, verb }: FenceRequest, ask: FenceParts['ask']): 
 }
 
 /** Reads at EACH_QUORUM to include fences that have not replicated yet, and falls back to LOCAL_QUORUM. */
-async function readFencesOfAll(session: RingSession): Promise<readonly FenceRow[]> {
+async function readFencesOfAll(session: CqlSession): Promise<readonly FenceRow[]> {
   return readFences(session, 'each-quorum').catch((error: unknown) => {
     if (error instanceof StoreUnavailable) return readFences(session);
     throw error;
@@ -168,7 +168,7 @@ async function readFencesOfAll(session: RingSession): Promise<readonly FenceRow[
 }
 
 async function readFences(
-  session: RingSession,
+  session: CqlSession,
   consistency: Consistency = 'local-quorum',
 ): Promise<readonly FenceRow[]> {
   const rows = await session.read(
@@ -186,7 +186,7 @@ async function readFences(
 }
 
 /** @throws ClusterRefused when another write replaced the rows; StoreUnavailable. */
-async function write(session: RingSession, { region, verb }: FenceRequest, reason: string): Promise<void> {
+async function write(session: CqlSession, { region, verb }: FenceRequest, reason: string): Promise<void> {
   const fenced = verb === 'fence';
   const before = await readFences(session, fenced ? 'local-quorum' : 'each-quorum');
   // An inactive second fence would take effect once the older one is lifted, so lift both in one write.
@@ -205,7 +205,7 @@ async function write(session: RingSession, { region, verb }: FenceRequest, reaso
   throw new ClusterRefused(`the fence of ${region} was changed concurrently: check its state again`);
 }
 
-function closing(
+function describeOutcome(
   { region, verb }: FenceRequest,
   { outcome, fence }: { outcome: Outcome; fence: Fence | undefined },
 ): readonly string[] {

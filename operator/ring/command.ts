@@ -35,7 +35,7 @@ function statusCommand(): Command {
 }
 
 function rollCommand(): Command {
-  return workCommand('roll', async () => (await import('./roll/command.ts')).rollAndPrint)
+  return operationCommand('roll', async () => (await import('./roll/command.ts')).rollAndPrint)
     .description('Does a rolling restart of the Cassandra nodes that have pending changes.')
     .option('--node <name>', 'restart only this node, even without pending changes')
     .option('--all', 'also restart nodes without pending changes', false)
@@ -66,27 +66,27 @@ function repairCommand(): Command {
 }
 
 function replaceCommand(): Command {
-  return workCommand('replace', async () => (await import('./replace/command.ts')).replaceAndPrint)
+  return operationCommand('replace', async () => (await import('./replace/command.ts')).replaceAndPrint)
     .description('Rebuilds a Cassandra node whose volume is lost or corrupt, by streaming from its peers.')
     .requiredOption('--node <name>', 'for example ring-2')
     .option('--new-volume', "first replace the node's volume with an empty one", false);
 }
 
 function addCommand(): Command {
-  return workCommand('add', async () => (await import('./add/command.ts')).addAndPrint)
+  return operationCommand('add', async () => (await import('./add/command.ts')).addAndPrint)
     .description('Adds planned nodes to a cluster that has data: single nodes, a witness or a region.')
     .addHelpText('after', 'Declare the nodes in regions/ and deploy them first.');
 }
 
 function removeCommand(): Command {
-  return workCommand('remove', async () => (await import('./remove/command.ts')).removeAndPrint)
+  return operationCommand('remove', async () => (await import('./remove/command.ts')).removeAndPrint)
     .description('Permanently removes a node that shares its rack, a witness, or a lost region.')
     .option('--node <name>', 'the node to remove, up or down, for example ring-7')
     .addOption(new Option('--region <name>', 'a fenced region whose volumes are lost').conflicts('node'));
 }
 
 function restoreCommand(): Command {
-  return workCommand('restore', async () => (await import('./restore/command.ts')).restoreAndPrint)
+  return operationCommand('restore', async () => (await import('./restore/command.ts')).restoreAndPrint)
     .description('Restores one node or the entire cluster from a backup. Without --node or --all, lists the backups.')
     .option('--backup <time>', 'the backup time as listed, or its date, such as 2026-12-24')
     .option('--node <name>', 'restore this node into the running cluster, without data loss')
@@ -97,7 +97,7 @@ function restoreCommand(): Command {
 }
 
 function upgradeCommand(): Command {
-  return workCommand('upgrade', async () => (await import('./upgrade/command.ts')).upgradeAndPrint).description(
+  return operationCommand('upgrade', async () => (await import('./upgrade/command.ts')).upgradeAndPrint).description(
     'Upgrades the cluster to a new major version of Cassandra. Deploy the new images first.',
   );
 }
@@ -106,7 +106,7 @@ function upgradeCommand(): Command {
  * Defines a command that requires confirmation. @param load imports the implementation lazily, so that `--help` stays
  * fast.
  */
-function workCommand<Options>(
+function operationCommand<Options>(
   name: string,
   load: () => Promise<(environment: string | undefined, options: Options, context: Terminal) => Promise<void>>,
 ): Command {

@@ -1,11 +1,11 @@
 /** Joins an empty node to the cluster. Used when replacing, adding and restoring nodes. */
 
 import type { JoinMode } from '../../app/cassandra-node/configuration/joining.ts';
-import { ClusterRefused, gate } from '../../app/operator/cluster/gate.ts';
+import { ClusterRefused, waitForCondition } from '../../app/operator/cluster/gate.ts';
 import type { PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
 import { STEPS } from './step-names.ts';
-import { MACHINE_MS_MAX, type StepContext, takeStep } from './steps.ts';
-import { faultsOf, statusAtStart } from './survey.ts';
+import { INSTANCE_TIMEOUT_MS, runStep, type StepContext } from './steps.ts';
+import { describeUnhealthy, statusAtStart } from './survey.ts';
 
 /** Enough for 500 GiB at 24 MiB/s. */
 const STREAM_MS_MAX = 6 * 3_600_000;
@@ -13,7 +13,7 @@ const STREAM_MS_MAX = 6 * 3_600_000;
 interface JoinOptions {
   readonly mode: JoinMode;
   /** All cluster members once the node has joined, including the node. */
-  readonly together: readonly PlannedNode[];
+  readonly members: readonly PlannedNode[];
   /** An interrupted run already admitted the node, so it may have finished streaming. */
   readonly mayHaveJoined: boolean;
 }
@@ -22,24 +22,27 @@ interface JoinOptions {
 export async function joinNode(
   node: PlannedNode,
   context: StepContext,
-  { mode, together, mayHaveJoined }: JoinOptions,
+  { mode, members, mayHaveJoined }: JoinOptions,
 ): Promise<void> {
   const { hosts, clock } = context;
   const { name } = node;
-  await takeStep(STEPS.start(name), context, async (onWaiting) => {
+  await runStep(STEPS.start(name), context, async (onWaiting) => {
     await hosts.raise(node);
-    await gate({ what: `${name} with an empty volume`, msMax: MACHINE_MS_MAX, clock, onWaiting }, async () => {
-      const state = await hosts.admit(node, mode);
-      if (state === 'admitted' || state === 'joining' || (state === 'has-rows' && mayHaveJoined)) return undefined;
-      // This is still the old instance, which is terminating.
-      if (state === 'has-rows' || state === 'restored') return 'the attached volume still has data';
-      throw new ClusterRefused(
-        `the release on ${name} cannot join a cluster that has data: run picl-idp ring roll to update it`,
-      );
-    });
+    await waitForCondition(
+      { what: `${name} with an empty volume`, msMax: INSTANCE_TIMEOUT_MS, clock, onWaiting },
+      async () => {
+        const state = await hosts.admit(node, mode);
+        if (state === 'admitted' || state === 'joining' || (state === 'has-rows' && mayHaveJoined)) return undefined;
+        // This is still the old instance, which is terminating.
+        if (state === 'has-rows' || state === 'restored') return 'the attached volume still has data';
+        throw new ClusterRefused(
+          `the release on ${name} cannot join a cluster that has data: run picl-idp ring roll to update it`,
+        );
+      },
+    );
   });
-  await takeStep(STEPS.stream(name), context, (onWaiting) =>
-    gate({ what: `stream data to ${name}`, msMax: STREAM_MS_MAX, clock, onWaiting }, async () => {
+  await runStep(STEPS.stream(name), context, (onWaiting) =>
+    waitForCondition({ what: `stream data to ${name}`, msMax: STREAM_MS_MAX, clock, onWaiting }, async () => {
       const { operationMode } = await statusAtStart(hosts, node);
       if (operationMode === 'JOINING_FAILED') {
         // After a restart, Cassandra keeps the ranges that it has streamed and fetches the rest.
@@ -47,7 +50,7 @@ export async function joinNode(
         return 'streaming failed: restarting the node';
       }
       if (operationMode !== 'NORMAL') return `it is ${operationMode}`;
-      return faultsOf(hosts, together);
+      return describeUnhealthy(hosts, members);
     }),
   );
 }

@@ -5,9 +5,9 @@
 
 import { randomUUID } from 'node:crypto';
 import type { Clock } from '../../app/operator/cluster/gate.ts';
-import type { RingSession } from '../../app/operator/cluster/ring-session.ts';
+import type { CqlSession } from '../../app/operator/cluster/ring-session.ts';
 import { awaitAgreement, SchemaDisagreement } from '../../app/storage/cassandra/schema-agreement.ts';
-import { isDecided, watchSigns } from '../../app/storage/cassandra/signs-of-life.ts';
+import { tryLwt, watchHeartbeats } from '../../app/storage/cassandra/signs-of-life.ts';
 import { StoreUnavailable } from '../../app/storage/errors.ts';
 import type { ResumeState } from './resume-state.ts';
 
@@ -22,7 +22,7 @@ export interface ClusterLock {
 
 export interface LockOptions {
   /** Opens a short-lived session. A long-lived one would break when its node restarts. */
-  readonly open: () => Promise<RingSession>;
+  readonly open: () => Promise<CqlSession>;
   /** Addresses of all Cassandra nodes. */
   readonly nodes: readonly string[];
   /** Addresses of nodes that may be down. @default - none */
@@ -41,11 +41,11 @@ class TurnLost extends Error {
 }
 
 /** Longer than a node restart, during which the lock row may be unavailable. */
-const SILENT_MS_MAX = 180_000;
-const SIGN_EVERY_MS = 20_000;
+const HEARTBEAT_TIMEOUT_MS = 180_000;
+const HEARTBEAT_INTERVAL_MS = 20_000;
 /** Each poll opens a connection. */
 const POLL_MS = 2000;
-const ANSWER_MS_MAX = 60_000;
+const RETRY_TIMEOUT_MS = 60_000;
 /** Allows for a newly created table to propagate to every node. */
 const NEW_TABLE_MS_MAX = 10_000;
 /** If the schema is not in agreement after this long, it will not be soon. */
@@ -62,7 +62,7 @@ const TABLE = `CREATE TABLE IF NOT EXISTS picl_claims.operator_turns (
   AND comment = 'who works on the ring nodes now; conditional writes at SERIAL only'`;
 const NAME = 'ring';
 
-interface TurnRow {
+interface LockRow {
   readonly owner: string;
   readonly runner: string;
   readonly work: string;
@@ -76,13 +76,13 @@ interface TurnRow {
  * @throws StoreUnavailable
  */
 export async function acquireLock(options: LockOptions): Promise<ClusterLock | undefined> {
-  if (!(await withSession(options, (session) => hasTable(session, options)))) return undefined;
-  return holdTurn(await awaitTurn(options), options);
+  if (!(await withSession(options, (session) => ensureTable(session, options)))) return undefined;
+  return holdLock(await waitForLock(options), options);
 }
 
 async function withSession<Result>(
   { open }: Pick<LockOptions, 'open'>,
-  use: (session: RingSession) => Promise<Result>,
+  use: (session: CqlSession) => Promise<Result>,
 ): Promise<Result> {
   const session = await open();
   try {
@@ -92,23 +92,23 @@ async function withSession<Result>(
   }
 }
 
-interface Taken {
-  readonly row: TurnRow;
+interface Acquired {
+  readonly row: LockRow;
   readonly previousState: string | undefined;
 }
 
-async function awaitTurn(options: LockOptions): Promise<Taken> {
-  const { clock, silentMsMax = SILENT_MS_MAX } = options;
+async function waitForLock(options: LockOptions): Promise<Acquired> {
+  const { clock, silentMsMax = HEARTBEAT_TIMEOUT_MS } = options;
   const attempt = createAttempt(options, silentMsMax);
-  let patientUntil = clock.now() + NEW_TABLE_MS_MAX;
+  let retryUntil = clock.now() + NEW_TABLE_MS_MAX;
   for (;;) {
     try {
       const taken = await withSession(options, attempt);
       if (taken !== undefined) return taken;
       // Tolerate errors for a while: the holder may restart our coordinator or a replica that the quorum needs.
-      patientUntil = clock.now() + silentMsMax;
+      retryUntil = clock.now() + silentMsMax;
     } catch (error) {
-      if (!(error instanceof StoreUnavailable) || clock.now() >= patientUntil) throw error;
+      if (!(error instanceof StoreUnavailable) || clock.now() >= retryUntil) throw error;
     }
     await clock.sleep(POLL_MS);
   }
@@ -117,36 +117,36 @@ async function awaitTurn(options: LockOptions): Promise<Taken> {
 /** Returns a function that makes one attempt. It resolves to undefined if another process holds the lock. */
 function createAttempt({ clock, runner, onWaiting }: LockOptions, silentMsMax: number) {
   const owner = randomUUID();
-  const watch = watchSigns(clock.now);
+  const watch = watchHeartbeats(clock.now);
   let previousState: string | undefined;
-  return async (session: RingSession): Promise<Taken | undefined> => {
-    const seen = await readTurn(session);
+  return async (session: CqlSession): Promise<Acquired | undefined> => {
+    const seen = await readLock(session);
     // An earlier LWT with an unknown outcome has succeeded.
     if (seen?.owner === owner) return { row: seen, previousState };
     const { isNew, silentMs } = watch(seen);
     const own = { owner, runner, at: Math.max(clock.now(), (seen?.at ?? 0) + 1) };
-    if (seen === undefined) await isDecided(session, insertion({ ...own, work: '' }));
+    if (seen === undefined) await tryLwt(session, insertion({ ...own, work: '' }));
     else if (silentMs >= silentMsMax) {
       previousState = seen.work || undefined;
-      await isDecided(session, takeOver({ ...own, work: seen.work }, seen));
+      await tryLwt(session, takeOver({ ...own, work: seen.work }, seen));
     } else {
       if (isNew) onWaiting([`${seen.runner} holds the lock`, seen.work].filter((text) => text !== '').join(': '));
       return undefined;
     }
-    const row = await readTurn(session);
+    const row = await readLock(session);
     return row?.owner === owner ? { row, previousState } : undefined;
   };
 }
 
-function holdTurn({ row: taken, previousState }: Taken, { open, clock }: LockOptions): ClusterLock {
+function holdLock({ row: taken, previousState }: Acquired, { open, clock }: LockOptions): ClusterLock {
   let row = taken;
   // A command that records no state, such as a repair, must preserve another command's resume state.
   let hasBegun = false;
   let last: Promise<void> = Promise.resolve();
-  const change = (next: Pick<TurnRow, 'work' | 'at'>) =>
+  const change = (next: Pick<LockRow, 'work' | 'at'>) =>
     withSession({ open }, async (session) => {
-      await isDecided(session, sign(next, row.owner));
-      const seen = await readTurn(session);
+      await tryLwt(session, heartbeat(next, row.owner));
+      const seen = await readLock(session);
       if (seen?.owner !== row.owner)
         throw new TurnLost(
           `lost the lock to ${seen?.runner ?? 'another process'}: run this command again to wait for it`,
@@ -154,20 +154,20 @@ function holdTurn({ row: taken, previousState }: Taken, { open, clock }: LockOpt
       row = seen;
     });
   // Serialize updates, so that a late heartbeat cannot overwrite a newer state.
-  const inOrder = (deed: () => Promise<void>): Promise<void> => {
-    const done = last.then(deed);
+  const inOrder = (action: () => Promise<void>): Promise<void> => {
+    const done = last.then(action);
     last = done.catch(() => undefined);
     return done;
   };
   const timer = setInterval(() => {
     // The next tick retries a failed heartbeat.
     inOrder(() => change({ work: row.work, at: clock.now() })).catch(() => undefined);
-  }, SIGN_EVERY_MS).unref();
+  }, HEARTBEAT_INTERVAL_MS).unref();
   return {
     previousState,
     record: (work) => {
       hasBegun = true;
-      return inOrder(() => untilAnswered(() => change({ work, at: clock.now() }), clock));
+      return inOrder(() => retryWhileUnavailable(() => change({ work, at: clock.now() }), clock));
     },
     release: (isDone) => {
       clearInterval(timer);
@@ -177,11 +177,11 @@ function holdTurn({ row: taken, previousState }: Taken, { open, clock }: LockOpt
 }
 
 /** Retries while the cluster is unavailable, for example just after a node restart. */
-async function untilAnswered(deed: () => Promise<void>, clock: Clock): Promise<void> {
-  const until = clock.now() + ANSWER_MS_MAX;
+async function retryWhileUnavailable(action: () => Promise<void>, clock: Clock): Promise<void> {
+  const until = clock.now() + RETRY_TIMEOUT_MS;
   for (;;) {
     try {
-      return await deed();
+      return await action();
     } catch (error) {
       if (!(error instanceof StoreUnavailable) || clock.now() >= until) throw error;
       await clock.sleep(POLL_MS);
@@ -190,7 +190,7 @@ async function untilAnswered(deed: () => Promise<void>, clock: Clock): Promise<v
 }
 
 /** Creates the lock table if it is missing. @returns false if a schema disagreement prevents that. */
-async function hasTable(session: RingSession, { nodes, away = [], clock }: LockOptions): Promise<boolean> {
+async function ensureTable(session: CqlSession, { nodes, away = [], clock }: LockOptions): Promise<boolean> {
   const found = await session.read(
     "SELECT table_name FROM system_schema.tables WHERE keyspace_name = 'picl_claims' AND table_name = 'operator_turns'",
   );
@@ -199,7 +199,7 @@ async function hasTable(session: RingSession, { nodes, away = [], clock }: LockO
     await awaitAgreement(session, { nodes, away, ...clock, waitMsMax: AGREEMENT_MS_MAX });
     // Cassandra also grants the creator permissions in every region, which can time out. A superuser does not need
     // them, and the retry finds that the table exists.
-    await untilAnswered(() => session.change(TABLE), clock);
+    await retryWhileUnavailable(() => session.change(TABLE), clock);
     await awaitAgreement(session, { nodes, away, ...clock });
     return true;
   } catch (error) {
@@ -208,7 +208,7 @@ async function hasTable(session: RingSession, { nodes, away = [], clock }: LockO
   }
 }
 
-async function readTurn(session: RingSession): Promise<TurnRow | undefined> {
+async function readLock(session: CqlSession): Promise<LockRow | undefined> {
   const [row] = await session.decide('SELECT owner, runner, work, at FROM picl_claims.operator_turns WHERE name = ?', [
     NAME,
   ]);
@@ -221,21 +221,21 @@ async function readTurn(session: RingSession): Promise<TurnRow | undefined> {
   };
 }
 
-function insertion({ owner, runner, work, at }: TurnRow) {
+function insertion({ owner, runner, work, at }: LockRow) {
   return {
     cql: 'INSERT INTO picl_claims.operator_turns (name, owner, runner, work, at) VALUES (?, ?, ?, ?, ?) IF NOT EXISTS',
     parameters: [NAME, owner, runner, work, at],
   };
 }
 
-function takeOver({ owner, runner, work, at }: TurnRow, seen: TurnRow) {
+function takeOver({ owner, runner, work, at }: LockRow, seen: LockRow) {
   return {
     cql: 'UPDATE picl_claims.operator_turns SET owner = ?, runner = ?, work = ?, at = ? WHERE name = ? IF owner = ? AND at = ?',
     parameters: [owner, runner, work, at, NAME, seen.owner, seen.at],
   };
 }
 
-function sign({ work, at }: Pick<TurnRow, 'work' | 'at'>, owner: string) {
+function heartbeat({ work, at }: Pick<LockRow, 'work' | 'at'>, owner: string) {
   return {
     cql: 'UPDATE picl_claims.operator_turns SET work = ?, at = ? WHERE name = ? IF owner = ?',
     parameters: [work, at, NAME, owner],

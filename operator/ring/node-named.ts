@@ -1,10 +1,10 @@
 /** Resolves the `--node` option to a planned node. */
 
 import { ClusterRefused } from '../../app/operator/cluster/gate.ts';
-import type { PlannedNode, RingPlan } from '../../app/operator/cluster/ring-plan.ts';
+import type { ClusterPlan, PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
 
 /** @throws ClusterRefused listing the valid names. */
-export function nodeNamed({ nodes }: RingPlan, name: string): PlannedNode {
+export function findNode({ nodes }: ClusterPlan, name: string): PlannedNode {
   const found = nodes.find((node) => node.name === name);
   if (found !== undefined) return found;
   throw new ClusterRefused(`--node: got "${name}", allowed: ${nodes.map((node) => node.name).join(', ')}`);

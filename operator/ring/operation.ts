@@ -2,10 +2,10 @@
 
 import { ClusterRefused } from '../../app/operator/cluster/gate.ts';
 import type { PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
-import type { RingSession } from '../../app/operator/cluster/ring-session.ts';
+import type { CqlSession } from '../../app/operator/cluster/ring-session.ts';
 import type { Endpoint, Output } from '../../app/operator/options.ts';
 import { withTimeout } from '../../app/platform/bounded-calls.ts';
-import { openTarget, type RingTarget, type TargetOptions } from '../cluster/target.ts';
+import { type ClusterTarget, openTarget, type TargetOptions } from '../cluster/target.ts';
 import { runner, systemClock } from '../this-process.ts';
 import { acquireLock, type ClusterLock } from './lock.ts';
 import { excludeContacts, lazySession, openSession } from './session.ts';
@@ -28,12 +28,12 @@ export interface Terminal {
 
 /** Available while an operation is being planned. */
 export interface ClusterContext extends StepContext {
-  readonly target: RingTarget;
+  readonly target: ClusterTarget;
 }
 
 /** Available while an operation runs. */
 export interface OperationContext extends StepContext {
-  readonly session: RingSession;
+  readonly session: CqlSession;
   /** Undefined if the operation skips the lock, or the lock table cannot be created. */
   readonly lock: ClusterLock | undefined;
 }

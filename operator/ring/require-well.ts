@@ -2,9 +2,9 @@
 
 import { ClusterRefused } from '../../app/operator/cluster/gate.ts';
 import type { PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
-import { requireOneMajor } from '../cluster/one-major.ts';
+import { requireSameMajorVersion } from '../cluster/one-major.ts';
 import type { StepContext } from './steps.ts';
-import { faultsOf } from './survey.ts';
+import { describeUnhealthy } from './survey.ts';
 
 /** Allows gossip to settle after a node has stopped. */
 const SETTLED_MS_MAX = 60_000;
@@ -14,26 +14,26 @@ const SETTLED_MS_MAX = 60_000;
  * @param why explains the requirement in the error message.
  * @throws ClusterRefused naming the unhealthy nodes.
  */
-export async function requireWell(
+export async function requireHealthy(
   nodes: readonly PlannedNode[],
   { hosts, clock }: Pick<StepContext, 'hosts' | 'clock'>,
   why: string,
 ): Promise<void> {
   const until = clock.now() + SETTLED_MS_MAX;
   for (;;) {
-    const faults = await faultsOf(hosts, nodes);
-    if (faults === undefined) return;
+    const problems = await describeUnhealthy(hosts, nodes);
+    if (problems === undefined) return;
     if (clock.now() >= until)
-      throw new ClusterRefused(`${why}, but some are unhealthy: ${faults}; fix them, then run this command again`);
+      throw new ClusterRefused(`${why}, but some are unhealthy: ${problems}; fix them, then run this command again`);
     await clock.sleep(1000);
   }
 }
 
 /** @throws ClusterRefused unless the peers are healthy and run the same major version, which streaming requires. */
-export async function requireOthers(
+export async function requireHealthyPeers(
   others: readonly PlannedNode[],
   { name, ...context }: Pick<StepContext, 'hosts' | 'clock'> & { readonly name: string },
 ): Promise<void> {
-  await requireWell(others, context, `the other nodes must supply the data of ${name}`);
-  await requireOneMajor(context.hosts, others);
+  await requireHealthy(others, context, `the other nodes must supply the data of ${name}`);
+  await requireSameMajorVersion(context.hosts, others);
 }

@@ -2,25 +2,25 @@
 
 import type { RingLogin } from '../../app/operator/cluster/logins.ts';
 import type { PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
-import { openRingSession, type RingSession } from '../../app/operator/cluster/ring-session.ts';
+import { type CqlSession, openCqlSession } from '../../app/operator/cluster/ring-session.ts';
 import { StoreUnavailable } from '../../app/storage/errors.ts';
-import type { RingTarget } from '../cluster/target.ts';
+import type { ClusterTarget } from '../cluster/target.ts';
 
 /** Connects to the first contact point that responds. @throws StoreUnavailable from the last one if none does. */
-export async function openSession({ contact, otherContacts }: RingTarget, login: RingLogin): Promise<RingSession> {
+export async function openSession({ contact, otherContacts }: ClusterTarget, login: RingLogin): Promise<CqlSession> {
   for (const candidate of [contact, ...otherContacts].slice(0, -1)) {
     try {
-      return await openRingSession(candidate, login);
+      return await openCqlSession(candidate, login);
     } catch (error) {
       if (!(error instanceof StoreUnavailable)) throw error;
     }
   }
-  return openRingSession(otherContacts.at(-1) ?? contact, login);
+  return openCqlSession(otherContacts.at(-1) ?? contact, login);
 }
 
 /** Returns an operator session that connects on first use. Some operations need none, or run while the cluster is down. */
-export function lazySession(target: RingTarget): RingSession {
-  let opening: Promise<RingSession> | undefined;
+export function lazySession(target: ClusterTarget): CqlSession {
+  let opening: Promise<CqlSession> | undefined;
   const connect = () => {
     opening ??= target
       .login('operator')
@@ -42,7 +42,7 @@ export function lazySession(target: RingTarget): RingSession {
 }
 
 /** Removes the given nodes from the contact points. Keeps the first contact point if no other remains. */
-export function excludeContacts(target: RingTarget, nodes: readonly PlannedNode[]): RingTarget {
+export function excludeContacts(target: ClusterTarget, nodes: readonly PlannedNode[]): ClusterTarget {
   const [contact = target.contact, ...otherContacts] = [target.contact, ...target.otherContacts].filter(
     ({ host }) => !nodes.some(({ address }) => address === host),
   );

@@ -1,8 +1,8 @@
 /** Runs the steps of a `ring` command and formats their progress. */
 
-import { type Clock, gate } from '../../app/operator/cluster/gate.ts';
-import type { RingHosts } from '../../app/operator/cluster/ring-hosts.ts';
-import type { RingPlan } from '../../app/operator/cluster/ring-plan.ts';
+import { type Clock, waitForCondition } from '../../app/operator/cluster/gate.ts';
+import type { ClusterHosts } from '../../app/operator/cluster/ring-hosts.ts';
+import type { ClusterPlan } from '../../app/operator/cluster/ring-plan.ts';
 import type { StepName } from './step-names.ts';
 
 export interface StepProgress extends StepName {
@@ -14,29 +14,29 @@ export interface StepProgress extends StepName {
 }
 
 export interface StepContext {
-  readonly plan: RingPlan;
-  readonly hosts: RingHosts;
+  readonly plan: ClusterPlan;
+  readonly hosts: ClusterHosts;
   readonly clock: Clock;
   readonly onProgress: (progress: StepProgress) => void;
 }
 
 /** An instance needs minutes to boot and attach its volume. */
-export const MACHINE_MS_MAX = 20 * 60_000;
+export const INSTANCE_TIMEOUT_MS = 20 * 60_000;
 
 /** Runs a step and reports its start, waits and completion. @param run may return a result message. */
-export async function takeStep(
+export async function runStep(
   step: StepName,
   { clock, onProgress }: Pick<StepContext, 'clock' | 'onProgress'>,
   run: (onWaiting: (detail: string) => void) => Promise<unknown>,
 ): Promise<void> {
   const begunAt = clock.now();
   onProgress({ ...step, state: 'begun' });
-  const did = await run((detail) => onProgress({ ...step, state: 'waiting', detail }));
+  const result = await run((detail) => onProgress({ ...step, state: 'waiting', detail }));
   onProgress({
     ...step,
     state: 'done',
     seconds: Math.round((clock.now() - begunAt) / 1000),
-    ...(typeof did === 'string' ? { detail: did } : {}),
+    ...(typeof result === 'string' ? { detail: result } : {}),
   });
 }
 
@@ -47,10 +47,10 @@ export async function takeStep(
 export function awaitStep(
   step: StepName,
   context: StepContext,
-  look: () => Promise<string | undefined>,
+  check: () => Promise<string | undefined>,
 ): Promise<void> {
-  return takeStep(step, context, (onWaiting) =>
-    gate({ what: step.title, msMax: MACHINE_MS_MAX, clock: context.clock, onWaiting }, look),
+  return runStep(step, context, (onWaiting) =>
+    waitForCondition({ what: step.title, msMax: INSTANCE_TIMEOUT_MS, clock: context.clock, onWaiting }, check),
   );
 }
 

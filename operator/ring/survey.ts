@@ -2,14 +2,14 @@
 
 import type { NodeOverview } from '../../app/cassandra-node/commands/overview.ts';
 import type { NodeStatus } from '../../app/cassandra-node/health/status.ts';
-import { CommandUnknown, type RingHosts, type RingMachine } from '../../app/operator/cluster/ring-hosts.ts';
+import { type ClusterHosts, CommandUnknown, type NodeInstance } from '../../app/operator/cluster/ring-hosts.ts';
 import type { PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
 import { explain } from '../../app/operator/explain.ts';
 
 export interface NodeReport {
   readonly node: PlannedNode;
   /** Undefined if the node has no instance in service. */
-  readonly machine: RingMachine | undefined;
+  readonly machine: NodeInstance | undefined;
   /** Undefined if the instance does not respond. */
   readonly overview: NodeOverview | undefined;
   /** Why the node is not serving or is not seen by all peers. Undefined if it is healthy. */
@@ -17,45 +17,45 @@ export interface NodeReport {
 }
 
 /** Returns one report per node, in order. Never throws: an unreachable node is reported as unhealthy. */
-export async function surveyRing(
-  hosts: Pick<RingHosts, 'ask' | 'machine'>,
+export async function surveyNodes(
+  hosts: Pick<ClusterHosts, 'ask' | 'machine'>,
   nodes: readonly PlannedNode[],
 ): Promise<readonly NodeReport[]> {
-  const seen = await Promise.all(nodes.map((node) => look(hosts, node)));
-  return seen.map((one) => ({ ...one, fault: faultOf(one, seen) }));
+  const seen = await Promise.all(nodes.map((node) => inspectNode(hosts, node)));
+  return seen.map((one) => ({ ...one, fault: findProblem(one, seen) }));
 }
 
 /** Describes the unhealthy nodes, or returns undefined if all are healthy. */
-export async function faultsOf(
-  hosts: Pick<RingHosts, 'ask' | 'machine'>,
+export async function describeUnhealthy(
+  hosts: Pick<ClusterHosts, 'ask' | 'machine'>,
   nodes: readonly PlannedNode[],
 ): Promise<string | undefined> {
-  const unwell = (await surveyRing(hosts, nodes)).filter(({ fault }) => fault !== undefined);
-  return unwell.map(({ node, fault }) => `${node.name}: ${fault}`).join('; ') || undefined;
+  const unhealthy = (await surveyNodes(hosts, nodes)).filter(({ fault }) => fault !== undefined);
+  return unhealthy.map(({ node, fault }) => `${node.name}: ${fault}`).join('; ') || undefined;
 }
 
 /** Reads the status of a node that may be starting. @throws Error explaining why it is not available yet. */
-export function statusAtStart(hosts: Pick<RingHosts, 'ask'>, node: PlannedNode): Promise<NodeStatus> {
+export function statusAtStart(hosts: Pick<ClusterHosts, 'ask'>, node: PlannedNode): Promise<NodeStatus> {
   return hosts.ask(node, 'status').catch((error: unknown) => {
     // This long JMX error only means that Cassandra has not registered its MBeans yet.
     throw /InstanceNotFound/.test(explain(error)) ? new Error('Cassandra is starting') : error;
   });
 }
 
-type Seen = Omit<NodeReport, 'fault'> & { readonly silence: string | undefined };
+type Observation = Omit<NodeReport, 'fault'> & { readonly silence: string | undefined };
 
-async function look(hosts: Pick<RingHosts, 'ask' | 'machine'>, node: PlannedNode): Promise<Seen> {
-  let machine: RingMachine | undefined;
+async function inspectNode(hosts: Pick<ClusterHosts, 'ask' | 'machine'>, node: PlannedNode): Promise<Observation> {
+  let machine: NodeInstance | undefined;
   try {
     machine = await hosts.machine(node);
-    return { node, machine, overview: await askOverview(hosts, node), silence: undefined };
+    return { node, machine, overview: await fetchOverview(hosts, node), silence: undefined };
   } catch (error) {
     return { node, machine, overview: undefined, silence: explain(error) };
   }
 }
 
 /** Falls back to `status` on older releases, which lack the `overview` command. */
-async function askOverview(hosts: Pick<RingHosts, 'ask'>, node: PlannedNode): Promise<NodeOverview> {
+async function fetchOverview(hosts: Pick<ClusterHosts, 'ask'>, node: PlannedNode): Promise<NodeOverview> {
   try {
     return await hosts.ask(node, 'overview');
   } catch (error) {
@@ -77,14 +77,17 @@ const NOTHING_KNOWN: NodeOverview = {
   unknown: { release: 'an older release, which reports only its status' },
 };
 
-function faultOf({ node: { name, address }, overview, silence }: Seen, all: readonly Seen[]): string | undefined {
+function findProblem(
+  { node: { name, address }, overview, silence }: Observation,
+  all: readonly Observation[],
+): string | undefined {
   if (overview === undefined) return silence;
   const { status, unknown } = overview;
   if (status === null) return unknown['status'] ?? 'Cassandra is not responding';
   if (status.operationMode !== 'NORMAL') return `it is ${status.operationMode}`;
   if (!status.nativeTransport) return 'native transport is off';
   const others = all.filter(({ node }) => node.name !== name);
-  const blind = others.filter((other) => other.overview?.status?.live.includes(address) === false);
-  if (blind.length > 0) return `${blind.map(({ node }) => node.name).join(', ')} cannot see it`;
+  const peersSeeingItDown = others.filter((other) => other.overview?.status?.live.includes(address) === false);
+  if (peersSeeingItDown.length > 0) return `${peersSeeingItDown.map(({ node }) => node.name).join(', ')} cannot see it`;
   return undefined;
 }

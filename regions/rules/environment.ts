@@ -36,7 +36,8 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
     check: ({ locations }) =>
       locations
         .filter(
-          ({ environment }) => !environment.keepsData && locations.some((other) => keepsDataBeside(other, environment)),
+          ({ environment }) =>
+            !environment.keepsData && locations.some((other) => keepsDataInAccount(other, environment)),
         )
         .map(({ at, environment }) => ({ path: `${at}.account`, got: environment.account })),
   },
@@ -156,7 +157,7 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
     rule: 'a twoRegions environment without keepsData must set deletedAtHour or kept',
     check: ({ locations }) =>
       locations
-        .filter((location) => isPassing(location) && location.environment.lifetime === undefined)
+        .filter((location) => isEphemeral(location) && location.environment.lifetime === undefined)
         .map(({ at }) => ({ path: `${at}.lifetime`, got: undefined })),
   },
   {
@@ -164,19 +165,19 @@ export const ENVIRONMENT_RULES: readonly Rule[] = [
     rule: 'only a twoRegions environment without keepsData can have a lifetime',
     check: ({ locations }) =>
       locations
-        .filter((location) => !isPassing(location) && location.environment.lifetime !== undefined)
+        .filter((location) => !isEphemeral(location) && location.environment.lifetime !== undefined)
         .map(({ at, environment }) => ({ path: `${at}.lifetime`, got: environment.lifetime })),
   },
 ];
 
-function keepsDataBeside(
+function keepsDataInAccount(
   { environment }: EnvironmentLocation,
   { account }: EnvironmentLocation['environment'],
 ): boolean {
   return environment.keepsData && environment.account === account;
 }
 
-function isPassing({ environment }: EnvironmentLocation): boolean {
+function isEphemeral({ environment }: EnvironmentLocation): boolean {
   return 'twoRegions' in environment.shape && !environment.keepsData;
 }
 

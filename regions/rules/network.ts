@@ -78,9 +78,9 @@ export const NETWORK_RULES: readonly Rule[] = [
           : [{ path: `${at}.id`, got: zone.id, allowed: known.join(', ') }];
       }),
   },
-  zoneRuleOnce({ id: 'zone-name-once', rule: 'zone names must be unique in a region', key: 'name' }),
-  zoneRuleOnce({ id: 'zone-id-once', rule: 'zone ids must be unique in a region', key: 'id' }),
-  zoneRuleOnce({ id: 'zone-slot-once', rule: 'zone slots must be unique in a region', key: 'slot' }),
+  uniqueZoneFieldRule({ id: 'zone-name-once', rule: 'zone names must be unique in a region', key: 'name' }),
+  uniqueZoneFieldRule({ id: 'zone-id-once', rule: 'zone ids must be unique in a region', key: 'id' }),
+  uniqueZoneFieldRule({ id: 'zone-slot-once', rule: 'zone slots must be unique in a region', key: 'slot' }),
   {
     id: 'zones-enough',
     rule: `a serving region needs at least ${ZONES_MIN} zones, or ${ZONES_MIN_KEEPING_DATA} with keepsData`,
@@ -114,7 +114,7 @@ export const NETWORK_RULES: readonly Rule[] = [
   },
 ];
 
-function zoneRuleOnce({ id, rule, key }: { id: string; rule: string; key: 'name' | 'id' | 'slot' }): Rule {
+function uniqueZoneFieldRule({ id, rule, key }: { id: string; rule: string; key: 'name' | 'id' | 'slot' }): Rule {
   return {
     id,
     rule,

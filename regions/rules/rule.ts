@@ -32,11 +32,11 @@ export interface Breach {
   readonly allowed?: string;
 }
 
-export interface Rule<Judged extends Candidates = Candidates> {
+export interface Rule<Input extends Candidates = Candidates> {
   readonly id: string;
   /** The requirement as it appears in the error message, without a final period. */
   readonly rule: string;
-  readonly check: (candidates: Judged) => readonly Breach[];
+  readonly check: (candidates: Input) => readonly Breach[];
 }
 
 interface RegionLocation extends EnvironmentLocation {
@@ -102,8 +102,8 @@ export function repeated<Item>(items: readonly Item[], keyOf: (item: Item) => st
   const seen = new Set<string>();
   return items.filter((item) => {
     const key = keyOf(item);
-    const again = seen.has(key);
+    const isDuplicate = seen.has(key);
     seen.add(key);
-    return again;
+    return isDuplicate;
   });
 }

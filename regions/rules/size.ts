@@ -6,11 +6,11 @@ import type { ClusterSize, Environment } from '../schema.ts';
 import { type Breach, type Candidates, type Rule, twoRegionsLocations } from './rule.ts';
 
 /** One instance must remain if another fails. */
-const MACHINES_MIN = 2;
+const INSTANCES_MIN = 2;
 /** Enough for Node, the operating system and the agents on every instance. */
 const MEMORY_MIN_GIB = 2;
 /** Cassandra's heap uses half of the memory. Most of the rest is page cache. */
-const RING_MEMORY_MIN_GIB = 8;
+const CASSANDRA_MEMORY_MIN_GIB = 8;
 
 export const SIZE_RULES: readonly Rule[] = [
   {
@@ -57,10 +57,10 @@ export const SIZE_RULES: readonly Rule[] = [
   },
   {
     id: 'machines-two',
-    rule: `a cluster needs at least ${MACHINES_MIN} instances`,
+    rule: `a cluster needs at least ${INSTANCES_MIN} instances`,
     check: (candidates) =>
       clusters(candidates)
-        .filter(({ size }) => size.machinesMin < MACHINES_MIN)
+        .filter(({ size }) => size.machinesMin < INSTANCES_MIN)
         .map(({ at, size }) => ({ path: `${at}.machinesMin`, got: size.machinesMin })),
   },
   {
@@ -69,17 +69,19 @@ export const SIZE_RULES: readonly Rule[] = [
     check: (candidates) =>
       clusters(candidates).flatMap(({ at, environment, size }) => {
         const zones = Math.max(...servingRegions(environment).map((region) => region.zones.length));
-        return environment.keepsData && size.machinesMin >= MACHINES_MIN && size.machinesMin < zones
+        return environment.keepsData && size.machinesMin >= INSTANCES_MIN && size.machinesMin < zones
           ? [{ path: `${at}.machinesMin`, got: size.machinesMin, allowed: `at least ${zones}` }]
           : [];
       }),
   },
   {
     id: 'log-routers-two',
-    rule: `keepsData requires at least ${MACHINES_MIN} log routers`,
+    rule: `keepsData requires at least ${INSTANCES_MIN} log routers`,
     check: (candidates) =>
       twoRegionsLocations(candidates)
-        .filter(({ environment, twoRegions }) => environment.keepsData && twoRegions.logRouters.machines < MACHINES_MIN)
+        .filter(
+          ({ environment, twoRegions }) => environment.keepsData && twoRegions.logRouters.machines < INSTANCES_MIN,
+        )
         .map(({ at, twoRegions }) => ({ path: `${at}.logRouters.machines`, got: twoRegions.logRouters.machines })),
   },
   {
@@ -94,7 +96,7 @@ export const SIZE_RULES: readonly Rule[] = [
     id: 'instance-type-known',
     rule: 'the instance type must be listed in aws-facts.ts',
     check: (candidates) =>
-      machines(candidates)
+      instanceTypeLocations(candidates)
         .filter(({ facts }) => facts === undefined)
         .map(({ path, type }) => ({ path, got: type })),
   },
@@ -102,15 +104,15 @@ export const SIZE_RULES: readonly Rule[] = [
     id: 'instance-type-arm64',
     rule: 'the instance type must be arm64, like the images',
     check: (candidates) =>
-      machines(candidates)
+      instanceTypeLocations(candidates)
         .filter(({ facts }) => facts !== undefined && facts.architecture !== 'arm64')
         .map(({ path, type, facts }) => ({ path, got: type, allowed: `not ${facts?.architecture}` })),
   },
   {
     id: 'instance-type-memory',
-    rule: `an instance needs at least ${MEMORY_MIN_GIB} GiB of memory, and a Cassandra node ${RING_MEMORY_MIN_GIB} GiB`,
+    rule: `an instance needs at least ${MEMORY_MIN_GIB} GiB of memory, and a Cassandra node ${CASSANDRA_MEMORY_MIN_GIB} GiB`,
     check: (candidates) =>
-      machines(candidates).flatMap(({ path, type, facts, memoryMinGiB }): readonly Breach[] =>
+      instanceTypeLocations(candidates).flatMap(({ path, type, facts, memoryMinGiB }): readonly Breach[] =>
         facts !== undefined && facts.memoryGiB < memoryMinGiB
           ? [{ path, got: type, allowed: `not ${facts.memoryGiB} GiB` }]
           : [],
@@ -154,7 +156,7 @@ export const SIZE_RULES: readonly Rule[] = [
     rule: 'keepsData requires OpenSearch instances in at least two zones',
     check: (candidates) =>
       twoRegionsLocations(candidates)
-        .filter(({ environment, twoRegions }) => environment.keepsData && twoRegions.search.machines < MACHINES_MIN)
+        .filter(({ environment, twoRegions }) => environment.keepsData && twoRegions.search.machines < INSTANCES_MIN)
         .map(({ at, twoRegions }) => ({ path: `${at}.search.machines`, got: twoRegions.search.machines })),
   },
 ];
@@ -179,29 +181,33 @@ function clusters(candidates: Candidates): readonly ClusterLocation[] {
   );
 }
 
-interface MachineLocation {
+interface InstanceTypeLocation {
   readonly path: string;
   readonly type: string;
   readonly facts: InstanceTypeFacts | undefined;
   readonly memoryMinGiB: number;
 }
 
-function machines(candidates: Candidates): readonly MachineLocation[] {
+function instanceTypeLocations(candidates: Candidates): readonly InstanceTypeLocation[] {
   const onOneMachine = candidates.locations.flatMap(({ at, environment: { shape } }) =>
-    'oneMachine' in shape ? [machine(`${at}.shape.oneMachine`, shape.oneMachine, MEMORY_MIN_GIB)] : [],
+    'oneMachine' in shape ? [instanceTypeLocation(`${at}.shape.oneMachine`, shape.oneMachine, MEMORY_MIN_GIB)] : [],
   );
-  const inClusters = clusters(candidates).map(({ at, size }) => machine(at, size, MEMORY_MIN_GIB));
+  const inClusters = clusters(candidates).map(({ at, size }) => instanceTypeLocation(at, size, MEMORY_MIN_GIB));
   const others = twoRegionsLocations(candidates).flatMap(
     ({ at, twoRegions: { logRouters, ring, witness, generators } }) => [
-      machine(`${at}.logRouters`, logRouters, MEMORY_MIN_GIB),
-      machine(`${at}.ring`, ring, RING_MEMORY_MIN_GIB),
-      ...('region' in witness ? [machine(`${at}.witness`, witness, RING_MEMORY_MIN_GIB)] : []),
-      ...(generators ? [machine(`${at}.generators`, generators, MEMORY_MIN_GIB)] : []),
+      instanceTypeLocation(`${at}.logRouters`, logRouters, MEMORY_MIN_GIB),
+      instanceTypeLocation(`${at}.ring`, ring, CASSANDRA_MEMORY_MIN_GIB),
+      ...('region' in witness ? [instanceTypeLocation(`${at}.witness`, witness, CASSANDRA_MEMORY_MIN_GIB)] : []),
+      ...(generators ? [instanceTypeLocation(`${at}.generators`, generators, MEMORY_MIN_GIB)] : []),
     ],
   );
   return [...onOneMachine, ...inClusters, ...others];
 }
 
-function machine(at: string, { instanceType }: { instanceType: string }, memoryMinGiB: number): MachineLocation {
+function instanceTypeLocation(
+  at: string,
+  { instanceType }: { instanceType: string },
+  memoryMinGiB: number,
+): InstanceTypeLocation {
   return { path: `${at}.instanceType`, type: instanceType, facts: INSTANCE_TYPES[instanceType], memoryMinGiB };
 }

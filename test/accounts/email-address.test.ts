@@ -4,9 +4,9 @@ import { domainToASCII } from 'node:url';
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { isEmailAddress, normalizeEmail } from '../../app/accounts/email-address.ts';
-import { accountOfAddress } from '../../app/storage/account-of-address.ts';
+import { findAccountByAddress } from '../../app/storage/account-of-address.ts';
 import { StoreUnavailable } from '../../app/storage/errors.ts';
-import { olderKeys } from '../../app/storage/older-keys.ts';
+import { legacyEmailKeys } from '../../app/storage/older-keys.ts';
 import type { AccountRecord } from '../../app/storage/records.ts';
 import { accountOf, REQUESTER } from '../storage/records.ts';
 
@@ -45,10 +45,10 @@ test('normalization is idempotent and stays within 255 characters', () => {
 });
 
 test('only internationalized addresses have legacy lookup keys', () => {
-  expect(olderKeys('Me@Example.org')).toEqual([]);
+  expect(legacyEmailKeys('Me@Example.org')).toEqual([]);
   const written = [`me@${COMPOSED}.example`, `me@${DECOMPOSED}.example`];
-  expect(olderKeys('Me@xn--bcher-kva.example')).toEqual(written);
-  expect(olderKeys(`Me@${DECOMPOSED}.example`)).toEqual(written.toReversed());
+  expect(legacyEmailKeys('Me@xn--bcher-kva.example')).toEqual(written);
+  expect(legacyEmailKeys(`Me@${DECOMPOSED}.example`)).toEqual(written.toReversed());
 });
 
 test('during a partition, finds an account by its normalized address and never reports one as missing', async () => {
@@ -60,8 +60,8 @@ test('during a partition, finds an account by its normalized address and never r
       return found;
     },
   });
-  expect(await accountOfAddress(reader([account]), `me@${COMPOSED}.example`, REQUESTER)).toBe(account);
-  await expect(accountOfAddress(reader([]), `me@${COMPOSED}.example`, REQUESTER)).rejects.toThrow(StoreUnavailable);
+  expect(await findAccountByAddress(reader([account]), `me@${COMPOSED}.example`, REQUESTER)).toBe(account);
+  await expect(findAccountByAddress(reader([]), `me@${COMPOSED}.example`, REQUESTER)).rejects.toThrow(StoreUnavailable);
 });
 
 test.each([
@@ -85,7 +85,7 @@ describe('a domain with a final capital sigma', () => {
   const [typed, other] = ['ana@ΟΔΟΣ-1.example', 'ana@οδος-1.example'];
   const otherKey = `ana@${domainToASCII('οδος-1.example')}`;
   const find = (email: string, account: AccountRecord) =>
-    accountOfAddress(
+    findAccountByAddress(
       { accountByEmail: async (key) => (key === account.normalizedEmail ? account : undefined) },
       email,
       REQUESTER,

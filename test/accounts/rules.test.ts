@@ -6,7 +6,7 @@ import { isEmailAddress, normalizeEmail } from '../../app/accounts/email-address
 import { compareGeneration, nextGeneration } from '../../app/accounts/generation.ts';
 import { isSessionIdle, isTokenExpired, ttlSeconds } from '../../app/accounts/lifetimes.ts';
 import { isServiceError, SERVICE_ERRORS, serviceError } from '../../app/accounts/service-errors.ts';
-import { knownProgram } from '../../app/accounts/user-agent.ts';
+import { parseUserAgent } from '../../app/accounts/user-agent.ts';
 
 describe('an email address', () => {
   test.each([
@@ -162,5 +162,5 @@ describe('User-Agent parsing returns common application and OS names', () => {
     ['node', 'node', undefined],
     ['Mozilla/5.0', undefined, undefined],
     ['', undefined, undefined],
-  ])('%s', (userAgent, program, system) => expect(knownProgram(userAgent)).toEqual({ program, system }));
+  ])('%s', (userAgent, program, system) => expect(parseUserAgent(userAgent)).toEqual({ program, system }));
 });

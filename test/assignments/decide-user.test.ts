@@ -40,8 +40,8 @@ describe('a user with generation 1000, keysChangedAt 800, client state aa and pr
     ['is updated with newer keys and generation', claims(1001, 1001, 'aa'), claims(1001, 1001, 'aa')],
     ['gets a higher generation from newer keys alone', claims(0, 1200, 'aa'), claims(1200, 1200, 'aa')],
     ['keeps the generation if the newer keys predate it', claims(0, 900, 'aa'), claims(1000, 900, 'aa')],
-  ])('%s', (_what, told, expected) => {
-    const decision = decideUser(KNOWN, told, OPEN);
+  ])('%s', (_what, claimed, expected) => {
+    const decision = decideUser(KNOWN, claimed, OPEN);
     expect(decision).toEqual(expected === 'accept' ? { decision: 'accept' } : { decision: 'raise', user: expected });
   });
 
@@ -61,8 +61,8 @@ describe('a user with generation 1000, keysChangedAt 800, client state aa and pr
     ['an old generation, ahead of old keys', claims(999, 700, 'aa'), 'old-generation'],
     ['old keys', claims(1000, 799, 'aa'), 'old-keys'],
     ['a missing keysChangedAt', claims(1000, 0, 'aa'), 'old-keys'],
-  ])('is rejected for %s', (_what, told, refusal) =>
-    expect(decideUser(KNOWN, told, OPEN)).toMatchObject({ decision: 'refuse', refusal }),
+  ])('is rejected for %s', (_what, claimed, refusal) =>
+    expect(decideUser(KNOWN, claimed, OPEN)).toMatchObject({ decision: 'refuse', refusal }),
   );
 
   test('gets a new record for a new client state with newer keys and generation', () =>
@@ -106,26 +106,26 @@ const anyKnown = fc.record({
 
 test('stored values never decrease, and accepted claims are accepted again', () =>
   fc.assert(
-    fc.property(anyKnown, anyClaims, (known, told) => {
-      const decided = decideUser(known, told, OPEN);
+    fc.property(anyKnown, anyClaims, (known, claimed) => {
+      const decided = decideUser(known, claimed, OPEN);
       if (decided.decision === 'accept' || decided.decision === 'refuse') return;
       const { user } = decided;
       expect(user.generation >= known.generation && user.keysChangedAt >= known.keysChangedAt).toBe(true);
       const after = { ...user, oldClientStates: known.oldClientStates, hasNode: true };
-      expect(decideUser(after, told, OPEN)).toEqual({ decision: 'accept' });
+      expect(decideUser(after, claimed, OPEN)).toEqual({ decision: 'accept' });
     }),
   ));
 
 test('a final rejection holds for any newer stored state', () =>
   fc.assert(
-    fc.property(anyKnown, anyClaims, anyClaims, (known, told, newer) => {
-      const decided = decideUser(known, told, OPEN);
+    fc.property(anyKnown, anyClaims, anyClaims, (known, claimed, newer) => {
+      const decided = decideUser(known, claimed, OPEN);
       const since = decideUser(known, newer, OPEN);
       if (decided.decision !== 'refuse' || !decided.isFinal) return;
       if (since.decision !== 'raise' && since.decision !== 'assign') return;
       const isOther = since.user.clientState !== known.clientState;
       const oldClientStates = isOther ? [...known.oldClientStates, known.clientState] : known.oldClientStates;
       const after = { ...since.user, oldClientStates, hasNode: true };
-      expect(decideUser(after, told, OPEN).decision).toBe('refuse');
+      expect(decideUser(after, claimed, OPEN).decision).toBe('refuse');
     }),
   ));

@@ -9,10 +9,10 @@ import { expect } from '@jest/globals';
 import type { MeasuredRow } from '../../bench/measured-row.ts';
 
 /** Allows for a busy host. The run is interrupted before the test itself times out. */
-const BRIEF_RUN_MS_MAX = 600_000;
-export const BRIEF_TEST_MS_MAX = BRIEF_RUN_MS_MAX + 30_000;
+const BRIEF_RUN_TIMEOUT_MS = 600_000;
+export const BRIEF_TEST_TIMEOUT_MS = BRIEF_RUN_TIMEOUT_MS + 30_000;
 /** Matches only finite numbers here, because JSON has no others. */
-export const FIGURE = expect.any(Number);
+export const ANY_NUMBER = expect.any(Number);
 
 /**
  * @param variables additional environment variables.
@@ -28,7 +28,7 @@ export async function runBriefly(
   const bench = spawn(process.execPath, [...program, ...names], {
     env: { ...process.env, ...variables },
     stdio: ['ignore', 'ignore', 'inherit'],
-    timeout: BRIEF_RUN_MS_MAX,
+    timeout: BRIEF_RUN_TIMEOUT_MS,
   });
   try {
     await once(bench, 'exit');

@@ -11,7 +11,7 @@ test('records the claim, directory entry, event, key fetch token and session wit
   // The first creation in each hour also writes a row for that hour.
   await record();
   const sequence = await record();
-  const asked = sequence
+  const recorded = sequence
     .flat()
     .map(({ cql, consistency, serialConsistency }) => [names.get(cql), serialConsistency ?? consistency]);
   for (const statement of [
@@ -22,8 +22,8 @@ test('records the claim, directory entry, event, key fetch token and session wit
     ['createToken', 'localSerial'],
     ['writeSession', 'localQuorum'],
   ])
-    expect(asked).toContainEqual(statement);
-  expect(asked.filter(([name]) => name === 'createAccount')).toHaveLength(1);
+    expect(recorded).toContainEqual(statement);
+  expect(recorded.filter(([name]) => name === 'createAccount')).toHaveLength(1);
 });
 
 test('two recordings share no email, account or token, so both can be applied', async () => {

@@ -2,26 +2,27 @@
 
 import { beforeAll, expect, test } from '@jest/globals';
 import type { MeasuredRow } from '../../bench/measured-row.ts';
-import { RING_ROWS, ROWS } from '../../bench/rows.ts';
-import { BRIEF_TEST_MS_MAX, FIGURE, runBriefly } from './brief-run.ts';
+import { CASSANDRA_ROWS, ROWS } from '../../bench/rows.ts';
+import { ANY_NUMBER, BRIEF_TEST_TIMEOUT_MS, runBriefly } from './brief-run.ts';
 
 // In CI, a missing prerequisite fails the test instead of skipping it.
-const lacksOf = ({ missing }: (typeof ROWS)[number]) => (process.env['CI'] === 'true' ? [] : (missing?.() ?? []));
-const rows = ROWS.filter((row) => !RING_ROWS.includes(row));
-const names = rows.filter((row) => lacksOf(row).length === 0).map(({ name }) => name);
+const missingPrerequisites = ({ missing }: (typeof ROWS)[number]) =>
+  process.env['CI'] === 'true' ? [] : (missing?.() ?? []);
+const rows = ROWS.filter((row) => !CASSANDRA_ROWS.includes(row));
+const names = rows.filter((row) => missingPrerequisites(row).length === 0).map(({ name }) => name);
 
 let measured: readonly MeasuredRow[] = [];
 beforeAll(async () => {
   measured = await runBriefly(names);
-}, BRIEF_TEST_MS_MAX);
+}, BRIEF_TEST_TIMEOUT_MS);
 
 test.each(names)('%s produces a measurement', (name) => {
   const row = measured.find((one) => one.name === name);
   expect(row?.error).toBeUndefined();
-  expect(row).toMatchObject({ value: FIGURE, limit: FIGURE, ratio: FIGURE });
+  expect(row).toMatchObject({ value: ANY_NUMBER, limit: ANY_NUMBER, ratio: ANY_NUMBER });
 });
 
 for (const row of rows) {
-  const lacks = lacksOf(row);
+  const lacks = missingPrerequisites(row);
   if (lacks.length > 0) test.skip(`${row.name}: this host lacks ${lacks.join('; ')}`, () => undefined);
 }

@@ -7,17 +7,17 @@ import { afterEach, expect, test } from '@jest/globals';
 import { type ManagedProcess, manageProcess, timeCommand } from '../../bench/processes.ts';
 import { onWorkbench, openWorkbench, type Workbench } from '../../bench/workbench.ts';
 
-const begun: ManagedProcess[] = [];
+const started: ManagedProcess[] = [];
 afterEach(() => {
-  for (const { child } of begun.splice(0)) child.kill('SIGKILL');
+  for (const { child } of started.splice(0)) child.kill('SIGKILL');
 });
 
 function shell(bench: Workbench, script: string): ManagedProcess {
-  const kept = manageProcess(bench, 'a shell', (output) =>
+  const managed = manageProcess(bench, 'a shell', (output) =>
     spawn('sh', ['-c', script], { stdio: ['ignore', output, output] }),
   );
-  begun.push(kept);
-  return kept;
+  started.push(managed);
+  return managed;
 }
 
 function onBench<Result>(

@@ -4,7 +4,7 @@ import { expect, test } from '@jest/globals';
 import { readBoxConfig } from '../../app/box/config.ts';
 import { storageNodeOf, storagePort } from '../../app/box/own-storage.ts';
 import { readAttachConfig } from '../../app/machine/config.ts';
-import { items, members, resourcesOf, type StackResource, stacksOf } from '../../operator/assembly.ts';
+import { asArray, asObject, resourcesOf, type StackResource, stacksOf } from '../../operator/assembly.ts';
 import { readUnit } from '../support/unit-file.ts';
 import { OTHER_RELEASE, sharedStacks, sharedTopology } from '../topology/support/assembly.ts';
 
@@ -13,12 +13,12 @@ const { machines } = sharedTopology('dev');
 const [box, ...otherMachines] = machines;
 
 /** Returns the only resource of a type. */
-function theOne(type: string, among = stacks): StackResource {
+function onlyResource(type: string, among = stacks): StackResource {
   const [found, ...others] = resourcesOf(among, type);
   if (found === undefined || others.length > 0) throw new RangeError(`dev must have one ${type}`);
   return found;
 }
-const propertiesOf = (type: string, among = stacks) => theOne(type, among).resource.Properties ?? {};
+const propertiesOf = (type: string, among = stacks) => onlyResource(type, among).resource.Properties ?? {};
 const fileOf = (name: string) => box?.userData.files[name] ?? {};
 const recordOf = (type: string) =>
   resourcesOf(stacks, 'AWS::Route53::RecordSet')
@@ -93,7 +93,7 @@ test('inbound traffic is limited to HTTP and HTTPS, and outbound traffic to HTTP
 });
 
 test('both DNS records point to the Elastic IP', () => {
-  const { id } = theOne('AWS::EC2::EIP');
+  const { id } = onlyResource('AWS::EC2::EIP');
   expect(recordOf('A')).toEqual(
     ['accounts.dev.idp.example.org', 'tokens.dev.idp.example.org'].map((name) => ({
       HostedZoneId: 'Z0DEV6789ABCDEFGHIJK',
@@ -107,7 +107,7 @@ test('both DNS records point to the Elastic IP', () => {
 
 test('the volume and the Elastic IP are deleted with the stack, but retained on replacement', () => {
   for (const type of ['AWS::EC2::Volume', 'AWS::EC2::EIP']) {
-    const { DeletionPolicy, UpdateReplacePolicy } = theOne(type).resource;
+    const { DeletionPolicy, UpdateReplacePolicy } = onlyResource(type).resource;
     expect([type, DeletionPolicy, UpdateReplacePolicy]).toEqual([type, 'Delete', 'Retain']);
   }
 });
@@ -115,22 +115,22 @@ test('the volume and the Elastic IP are deleted with the stack, but retained on 
 test('a new release changes the image, but not the volume or the Elastic IP', () => {
   const others = stacksOf(sharedStacks(OTHER_RELEASE), 'dev');
   for (const type of ['AWS::EC2::Volume', 'AWS::EC2::EIP'])
-    expect(theOne(type, others).resource).toEqual(theOne(type).resource);
+    expect(onlyResource(type, others).resource).toEqual(onlyResource(type).resource);
   const image = (among: typeof stacks) =>
-    members(propertiesOf('AWS::EC2::LaunchTemplate', among)['LaunchTemplateData'])['ImageId'];
+    asObject(propertiesOf('AWS::EC2::LaunchTemplate', among)['LaunchTemplateData'])['ImageId'];
   expect(image(others)).not.toEqual(image(stacks));
 });
 
 test('only the launch template and the Auto Scaling group depend on the bake', () => {
-  const { id: image } = theOne('AWS::ImageBuilder::Image');
+  const { id: image } = onlyResource('AWS::ImageBuilder::Image');
   const waiting = Object.entries(stacks[0]?.template.Resources ?? {})
-    .filter(([, { DependsOn }]) => items(DependsOn).includes(image))
+    .filter(([, { DependsOn }]) => asArray(DependsOn).includes(image))
     .map(([, { Type }]) => Type);
   expect(waiting.sort()).toEqual(['AWS::AutoScaling::AutoScalingGroup', 'AWS::EC2::LaunchTemplate']);
 });
 
 test('an instance refresh terminates the old instance first, to free the volume', () => {
-  const { UpdatePolicy } = theOne('AWS::AutoScaling::AutoScalingGroup').resource;
+  const { UpdatePolicy } = onlyResource('AWS::AutoScaling::AutoScalingGroup').resource;
   expect(UpdatePolicy).toMatchObject({
     AutoScalingInstanceRefresh: { Preferences: { MinHealthyPercentage: 0, MaxHealthyPercentage: 100 } },
   });
@@ -145,7 +145,7 @@ test('the stack has an SES identity for the domain, DKIM records and bounce queu
 
 test('the budget notifies the operators', () => {
   const { Budget, NotificationsWithSubscribers } = propertiesOf('AWS::Budgets::Budget');
-  expect(members(Budget)['BudgetLimit']).toEqual({ Amount: 30, Unit: 'USD' });
+  expect(asObject(Budget)['BudgetLimit']).toEqual({ Amount: 30, Unit: 'USD' });
   expect(JSON.stringify(NotificationsWithSubscribers)).toContain('operators@example.org');
 });
 

@@ -15,10 +15,10 @@ import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../app/client/client.ts';
 import { runStart, startBox, type TestBox } from '../support/box.ts';
-import { processesBelow } from '../support/processes.ts';
+import { descendantProcesses } from '../support/processes.ts';
 
 const START_MS = 60_000;
-const HEAL_MS_MAX = 50_000;
+const RECOVERY_TIMEOUT_MS = 50_000;
 const PASSWORD = 'a password of the box';
 
 const address = () => `box-${randomBytes(6).toString('hex')}@example.org`;
@@ -94,7 +94,7 @@ describe('a box on its first start', () => {
       const client = clientOf(box);
       const killed = (await box.processes()).find(({ command }) => command.includes(`/${role}.js`))?.pid ?? 0;
       process.kill(killed, 'SIGKILL');
-      await healed(async () => {
+      await eventually(async () => {
         const pids = (await box.processes()).filter(({ command }) => command.includes(`/${role}.js`));
         expect(pids.map(({ pid }) => pid)).not.toContain(killed);
         expect(pids.length).toBeGreaterThan(0);
@@ -103,9 +103,9 @@ describe('a box on its first start', () => {
         for (const url of [box.tokensUrl, box.storageUrl])
           expect((await fetch(new URL('/__heartbeat__', url))).status).toBe(200);
       });
-      await healed(() => client.createAccount({ email: address(), password: PASSWORD }));
+      await eventually(() => client.createAccount({ email: address(), password: PASSWORD }));
     },
-    HEAL_MS_MAX + START_MS,
+    RECOVERY_TIMEOUT_MS + START_MS,
   );
 
   test(
@@ -126,7 +126,7 @@ describe('a box on its first start', () => {
       expect(await readSecrets(box.dataFolder)).toEqual(secretsBefore);
       expect(await clientOf(box).supportDocument()).toEqual(documentBefore);
       expect(await clientOf(box).emailStatus(sessionToken)).toMatchObject({ email, verified: true });
-      await healed(async () => expect(processes.filter(({ pid }) => isAlive(pid))).toEqual([]));
+      await eventually(async () => expect(processes.filter(({ pid }) => isAlive(pid))).toEqual([]));
     },
     2 * START_MS,
   );
@@ -158,7 +158,7 @@ describe('a box on a terminal with --listen', () => {
     });
     terminal = spawned;
     ended = new Promise((resolve) => spawned.once('close', resolve));
-    await healed(async () => expect(printed).toMatch(/^ready .* ms/m), START_MS);
+    await eventually(async () => expect(printed).toMatch(/^ready .* ms/m), START_MS);
   }, 2 * START_MS);
   afterAll(async () => {
     terminal.kill('SIGKILL');
@@ -183,7 +183,7 @@ describe('a box on a terminal with --listen', () => {
   test(
     'exits with 0 on SIGTERM and leaves no processes',
     async () => {
-      const processes = await processesBelow(terminal.pid ?? 0);
+      const processes = await descendantProcesses(terminal.pid ?? 0);
       expect(processes.length).toBeGreaterThanOrEqual(8);
       const box = processes.find(({ command }) => /node.*\/box\.js/.test(command));
       process.kill(box?.pid ?? 0, 'SIGTERM');
@@ -241,8 +241,8 @@ describe('the command line', () => {
   test('rejects incomplete environment variables instead of applying development defaults', async () => {
     const { code, out, err } = await runStart([], { BOX_PRODUCTION: 'true', BOX_PUBLIC_ULR: 'https://example.org' });
     expect([code, out]).toEqual([78, '']);
-    for (const fault of ['BOX_PORT: is missing', 'BOX_DATA_FOLDER: is missing', 'did you mean BOX_PUBLIC_URL?'])
-      expect(err).toContain(fault);
+    for (const message of ['BOX_PORT: is missing', 'BOX_DATA_FOLDER: is missing', 'did you mean BOX_PUBLIC_URL?'])
+      expect(err).toContain(message);
   });
 
   test(
@@ -274,11 +274,11 @@ describe('the command line', () => {
 });
 
 /** Retries until the callback stops throwing. */
-async function healed(ask: () => Promise<unknown>, msMax = HEAL_MS_MAX): Promise<void> {
-  const deadline = Date.now() + msMax;
+async function eventually(check: () => Promise<unknown>, timeoutMs = RECOVERY_TIMEOUT_MS): Promise<void> {
+  const deadline = Date.now() + timeoutMs;
   for (;;) {
     try {
-      await ask();
+      await check();
       return;
     } catch (error) {
       if (Date.now() > deadline) throw error;

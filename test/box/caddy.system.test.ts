@@ -8,13 +8,13 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { FastifyRequest } from 'fastify';
 import { requestContext } from '../../app/webhead/request-context.ts';
-import type { Asked, Observations } from './children/behind-caddy.ts';
+import type { Observations, UpstreamRequest } from './children/behind-caddy.ts';
 
 const run = promisify(execFile);
 /** Separate namespaces let Caddy bind ports 80 and 443, and ensure that it exits with the test process. */
-const APART = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
+const NAMESPACE_FLAGS = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
 const AS_ROOT = process.getuid?.() === 0 ? [] : ['--map-root-user'];
-const BEGIN = 'ip link set lo up && mount --bind "$1/hosts" /etc/hosts && exec "$2" "$3" "$1"';
+const SETUP_SCRIPT = 'ip link set lo up && mount --bind "$1/hosts" /etc/hosts && exec "$2" "$3" "$1"';
 
 let folder: string;
 let seen: Observations;
@@ -25,15 +25,19 @@ beforeAll(async () => {
     '127.0.0.1 accounts.dev.idp.example.org tokens.dev.idp.example.org authority.example.org\n',
   );
   const child = [process.execPath, 'test/box/children/behind-caddy.ts'];
-  const { stdout } = await run('unshare', [...AS_ROOT, ...APART, 'sh', '-c', BEGIN, 'sh', folder, ...child], {
-    env: { ...process.env, NODE_OPTIONS: '--disable-warning=ExperimentalWarning' },
-  });
+  const { stdout } = await run(
+    'unshare',
+    [...AS_ROOT, ...NAMESPACE_FLAGS, 'sh', '-c', SETUP_SCRIPT, 'sh', folder, ...child],
+    {
+      env: { ...process.env, NODE_OPTIONS: '--disable-warning=ExperimentalWarning' },
+    },
+  );
   seen = JSON.parse(stdout) as Observations;
 });
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 /** The client address that the service derives when it is configured for one proxy. */
-const clientOf = ({ headers }: Asked) =>
+const clientOf = ({ headers }: UpstreamRequest) =>
   requestContext({ headers, ip: '127.0.0.1' } as unknown as FastifyRequest, 1).clientAddress;
 
 test('Caddy obtains a certificate through ACME and serves with it', () => {
@@ -112,9 +116,9 @@ test('the storage service is routed by path, and clients get 503 with Retry-Afte
 
 test('Caddy passes response headers through unchanged and adds none', () => {
   expect(seen.served.headers['strict-transport-security']).toBe('max-age=1');
-  for (const answer of [seen.served, seen.redirected, seen.away]) {
-    expect(answer.headers).not.toHaveProperty('server');
-    expect(answer.headers).not.toHaveProperty('alt-svc');
+  for (const response of [seen.served, seen.redirected, seen.away]) {
+    expect(response.headers).not.toHaveProperty('server');
+    expect(response.headers).not.toHaveProperty('alt-svc');
   }
 });
 

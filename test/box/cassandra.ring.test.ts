@@ -14,16 +14,16 @@ import { leakedSecrets } from '../support/leaked-secrets.ts';
 import { describeRingNode } from '../support/ring/describe-ring.ts';
 
 /** Allows for a busy host and for downloading the jars on the first run. */
-const START_MS_MAX = 400_000;
-const STOP_MS_MAX = 100_000;
-const REFUSED_MS_MAX = 60_000;
+const START_TIMEOUT_MS = 400_000;
+const STOP_TIMEOUT_MS = 100_000;
+const FAILURE_TIMEOUT_MS = 60_000;
 const PASSWORD = 'a password of the ring';
 
-const startOnRing = (dataFolder?: string) =>
+const startOnCassandra = (dataFolder?: string) =>
   startBox({
     parameters: ['--store', 'cassandra'],
-    readyMsMax: START_MS_MAX,
-    stopMsMax: STOP_MS_MAX,
+    readyMsMax: START_TIMEOUT_MS,
+    stopMsMax: STOP_TIMEOUT_MS,
     ...(dataFolder === undefined ? {} : { dataFolder }),
   });
 const clientOf = ({ accountsUrl }: TestBox) => createAccountsClient({ url: accountsUrl });
@@ -36,11 +36,11 @@ describeRingNode('a box with --store cassandra', () => {
   let box: TestBox;
   let sessionToken: string;
   beforeAll(async () => {
-    box = await startOnRing();
-  }, START_MS_MAX);
+    box = await startOnCassandra();
+  }, START_TIMEOUT_MS);
   afterAll(async () => {
     await box?.stop();
-  }, STOP_MS_MAX);
+  }, STOP_TIMEOUT_MS);
 
   test('lets users sign up, verify their email and log in', async () => {
     const client = clientOf(box);
@@ -95,7 +95,7 @@ describeRingNode('a box with --store cassandra', () => {
       const [cassandra = 0] = await cassandraOf(box);
       const killed = identityOf(cassandra);
       await box.kill();
-      box = await startOnRing(box.dataFolder);
+      box = await startOnCassandra(box.dataFolder);
       expect(isAlive(killed)).toBe(false);
       expect(await cassandraOf(box)).toHaveLength(1);
       const client = clientOf(box);
@@ -103,7 +103,7 @@ describeRingNode('a box with --store cassandra', () => {
       await client.login({ email, password: PASSWORD });
       await expect(client.createAccount({ email, password: PASSWORD })).rejects.toMatchObject({ errno: 101 });
     },
-    START_MS_MAX + STOP_MS_MAX,
+    START_TIMEOUT_MS + STOP_TIMEOUT_MS,
   );
 
   test(
@@ -111,12 +111,12 @@ describeRingNode('a box with --store cassandra', () => {
     async () => {
       const [killed = 0] = await cassandraOf(box);
       process.kill(killed, 'SIGKILL');
-      await healed(async () => {
+      await eventually(async () => {
         expect(await cassandraOf(box)).not.toContain(killed);
         expect(await clientOf(box).emailStatus(sessionToken)).toMatchObject({ email });
       });
     },
-    START_MS_MAX,
+    START_TIMEOUT_MS,
   );
 
   test(
@@ -126,13 +126,13 @@ describeRingNode('a box with --store cassandra', () => {
       const processes = (await box.processes()).filter(({ command }) => command !== '');
       const identities = processes.map(({ pid }) => identityOf(pid));
       expect(await box.stop({ keepData: true })).toBe(0);
-      await healed(async () => expect(identities.filter(isAlive)).toEqual([]));
+      await eventually(async () => expect(identities.filter(isAlive)).toEqual([]));
       const logFolder = join(box.dataFolder, 'ring/log');
       const [last = ''] = (await readdir(logFolder)).toSorted().reverse();
       const log = await readFile(join(logFolder, last), 'utf8');
       expect(log.trimEnd()).toMatch(/Cassandra shutdown complete$/);
     },
-    STOP_MS_MAX,
+    STOP_TIMEOUT_MS,
   );
 });
 
@@ -151,16 +151,16 @@ describeRingNode('a box whose Cassandra cannot start', () => {
         await rm(folder, { recursive: true });
       }
     },
-    REFUSED_MS_MAX,
+    FAILURE_TIMEOUT_MS,
   );
 });
 
 /** Retries until the callback stops throwing. */
-async function healed(ask: () => Promise<unknown>): Promise<void> {
-  const deadline = Date.now() + START_MS_MAX;
+async function eventually(check: () => Promise<unknown>): Promise<void> {
+  const deadline = Date.now() + START_TIMEOUT_MS;
   for (;;) {
     try {
-      await ask();
+      await check();
       return;
     } catch (error) {
       if (Date.now() > deadline) throw error;

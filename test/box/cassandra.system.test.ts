@@ -3,7 +3,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { runStart } from '../support/box.ts';
 
-const REFUSED_MS_MAX = 60_000;
+const TEST_TIMEOUT_MS = 60_000;
 
 describe('npm start -- --store cassandra', () => {
   test(
@@ -13,7 +13,7 @@ describe('npm start -- --store cassandra', () => {
       expect([code, out]).toEqual([1, '']);
       expect(err).toMatch(/^--store cassandra has missing prerequisites: java 11 or 17 \(Debian: /);
     },
-    REFUSED_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
@@ -23,6 +23,6 @@ describe('npm start -- --store cassandra', () => {
       expect([code, out]).toEqual([64, '']);
       expect(err).toContain('--store: got "cassandra", allowed: sqlite in production');
     },
-    REFUSED_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 });

@@ -9,7 +9,7 @@ import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { SMTPServer } from 'smtp-server';
-import { openCertificate, trustedAuthorities } from '../../app/box/certificate.ts';
+import { buildCaBundle, openCertificate } from '../../app/box/certificate.ts';
 import { forkRole } from '../../app/box/role-process.ts';
 
 const NOW = Date.UTC(2026, 0, 1);
@@ -74,22 +74,22 @@ test('child processes inherit NODE_EXTRA_CA_CERTS, and explain an untrusted cert
   server.listen(0, '127.0.0.1');
   await once(server.server, 'listening');
   const { port } = server.server.address() as AddressInfo;
-  const toldWith = async (extraFile: string) => {
+  const sendWithExtraCa = async (extraFile: string) => {
     const before = process.env['NODE_EXTRA_CA_CERTS'];
     process.env['NODE_EXTRA_CA_CERTS'] = extraFile;
-    const said = Promise.withResolvers<string>();
+    const printed = Promise.withResolvers<string>();
     const program = resolve('test/box/children/mailing.ts');
     forkRole({
       program,
       settings: { MAIL_PORT: String(port) },
       nodeFlags: [],
-      output: (stream) => void text(stream).then((all) => all !== '' && said.resolve(all)),
+      output: (stream) => void text(stream).then((all) => all !== '' && printed.resolve(all)),
     });
     process.env['NODE_EXTRA_CA_CERTS'] = before ?? '';
-    return said.promise;
+    return printed.promise;
   };
-  expect(await toldWith(authorityFile)).toBe('sent');
-  expect(await toldWith('')).toBe(
+  expect(await sendWithExtraCa(authorityFile)).toBe('sent');
+  expect(await sendWithExtraCa('')).toBe(
     `the mail transport failed: the certificate of 127.0.0.1:${port} is not signed by a trusted CA: set NODE_EXTRA_CA_CERTS to the CA certificate file (SELF_SIGNED_CERT_IN_CHAIN)`,
   );
   await new Promise<void>((resolve) => server.close(() => resolve()));
@@ -97,8 +97,8 @@ test('child processes inherit NODE_EXTRA_CA_CERTS, and explain an untrusted cert
 
 test("the CA bundle contains the box's CA and the extra CAs", async () => {
   const files = await openCertificate(folder, NOW);
-  expect(await trustedAuthorities(files, undefined)).toBe(files.authorityFile);
-  const trusted = readFileSync(await trustedAuthorities(files, files.certificateFile), 'utf8');
+  expect(await buildCaBundle(files, undefined)).toBe(files.authorityFile);
+  const trusted = readFileSync(await buildCaBundle(files, files.certificateFile), 'utf8');
   for (const file of [files.authorityFile, files.certificateFile])
     expect(trusted).toContain(readFileSync(file, 'utf8'));
 });

@@ -3,15 +3,15 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { expect, test } from '@jest/globals';
 import { pino } from 'pino';
-import { startRepeated } from '../../app/box/repeated.ts';
+import { startPeriodicJob } from '../../app/box/repeated.ts';
 import { startChild } from '../../app/platform/child.ts';
 import { withFakeTimers } from '../support/fake-timers.ts';
 
-const TRIES_MS_MAX = 60_000;
+const SPAWN_TIMEOUT_MS = 60_000;
 
 test('retries after synchronous and asynchronous spawn failures', async () => {
-  const told: string[] = [];
-  const log = pino({}, { write: (line: string) => void told.push(JSON.parse(line).err?.message) });
+  const logged: string[] = [];
+  const log = pino({}, { write: (line: string) => void logged.push(JSON.parse(line).err?.message) });
   let tries = 0;
   const child = startChild({
     name: 'role',
@@ -24,10 +24,10 @@ test('retries after synchronous and asynchronous spawn failures', async () => {
       return spawn(tries === 2 ? '/nowhere/node' : process.execPath, ['--eval', 'setInterval(() => 0, 1000)']);
     },
   });
-  const deadline = Date.now() + TRIES_MS_MAX;
+  const deadline = Date.now() + SPAWN_TIMEOUT_MS;
   while (child.pid() === undefined && Date.now() < deadline) await new Promise((resolve) => setTimeout(resolve, 20));
   expect(tries).toBe(3);
-  expect(told).toEqual(['no process to be had', 'spawn /nowhere/node ENOENT']);
+  expect(logged).toEqual(['no process to be had', 'spawn /nowhere/node ENOENT']);
   await child.stop();
 });
 
@@ -40,23 +40,23 @@ test('stop resolves for a process that never started', async () => {
 });
 
 test('a periodic job runs repeatedly, is killed on timeout, and stops with the box', async () => {
-  const told: unknown[] = [];
-  const log = pino({}, { write: (line: string) => void told.push(JSON.parse(line).signal) });
-  const begun: ChildProcess[] = [];
+  const logged: unknown[] = [];
+  const log = pino({}, { write: (line: string) => void logged.push(JSON.parse(line).signal) });
+  const children: ChildProcess[] = [];
   const programs = ['process.exit(0)', 'setInterval(() => 0, 1000)', 'setInterval(() => 0, 1000)'];
   const start = () => {
-    const started = spawn(process.execPath, ['--eval', programs[begun.length] ?? '']);
-    begun.push(started);
+    const started = spawn(process.execPath, ['--eval', programs[children.length] ?? '']);
+    children.push(started);
     return started;
   };
-  const exitOfLast = () => new Promise((resolve) => begun.at(-1)?.once('exit', resolve));
+  const exitOfLast = () => new Promise((resolve) => children.at(-1)?.once('exit', resolve));
   await withFakeTimers(async (advance) => {
-    const child = startRepeated({ name: 'purge', log, firstAfterMs: 0, everyMs: 1, runMsMax: 2000, start });
+    const child = startPeriodicJob({ name: 'purge', log, firstAfterMs: 0, intervalMs: 1, timeoutMs: 2000, start });
     const startNext = async (count: number) => {
-      while (begun.length < count) await advance(1);
+      while (children.length < count) await advance(1);
     };
     await startNext(1);
-    if (begun[0]?.exitCode === null) await exitOfLast();
+    if (children[0]?.exitCode === null) await exitOfLast();
     await startNext(2);
     const timedOut = exitOfLast();
     await advance(2000);
@@ -64,7 +64,7 @@ test('a periodic job runs repeatedly, is killed on timeout, and stops with the b
     await startNext(3);
     await child.stop();
   });
-  expect(begun).toHaveLength(3);
-  expect(told).toEqual(['SIGTERM']);
-  expect(() => process.kill(begun[2]?.pid ?? 0, 0)).toThrow('ESRCH');
+  expect(children).toHaveLength(3);
+  expect(logged).toEqual(['SIGTERM']);
+  expect(() => process.kill(children[2]?.pid ?? 0, 0)).toThrow('ESRCH');
 });

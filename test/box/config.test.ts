@@ -13,7 +13,7 @@ import { readTokenserverConfig } from '../../app/tokenserver/config.ts';
 import { readWebheadConfig } from '../../app/webhead/config.ts';
 
 const QUEUE = 'https://sqs.us-east-1.amazonaws.com/111111111111/bounces';
-const MACHINE = {
+const PRODUCTION_VARIABLES = {
   BOX_PORT: '9000',
   BOX_MAIL_PORT: '9001',
   BOX_DATA_FOLDER: '/var/lib/picl-idp',
@@ -25,7 +25,7 @@ const MACHINE = {
 };
 const PRODUCTION = ['--production', '--public-url', 'https://accounts.example.org', '--sender', 'accounts@example.org'];
 
-const PLACES = {
+const PLAN_OPTIONS = {
   ports: { webhead: 1, mailHttp: 2, mailSmtp: 3, dbwriter: 4, keysigner: 5, tokenserver: 6, syncstorage: 7 },
   data: {
     sqliteFile: '/d/accounts.sqlite',
@@ -48,7 +48,7 @@ const PLACES = {
   },
   release: '/release',
 };
-const RING = {
+const CASSANDRA = {
   contactPoints: '127.0.0.1',
   port: 6,
   dataCentre: 'local',
@@ -58,8 +58,8 @@ const RING = {
 /** Plans a box and parses each role's settings with that role's own schema. */
 function rolesOf(parameters: readonly string[]) {
   const config = readBox({ parameters, environment: {} });
-  const ring = config.BOX_STORE === 'cassandra' ? RING : undefined;
-  const { roles } = planBox(config, { ...PLACES, ring });
+  const ring = config.BOX_STORE === 'cassandra' ? CASSANDRA : undefined;
+  const { roles } = planBox(config, { ...PLAN_OPTIONS, ring });
   const settingsOf = (role: string) => roles.find(({ name }) => name === role)?.settings ?? {};
   const has = (role: string) => roles.some(({ name }) => name === role);
   return {
@@ -72,7 +72,7 @@ function rolesOf(parameters: readonly string[]) {
   };
 }
 
-function faultsOf(read: () => unknown): readonly string[] {
+function collectErrors(read: () => unknown): readonly string[] {
   try {
     read();
   } catch (error) {
@@ -82,12 +82,12 @@ function faultsOf(read: () => unknown): readonly string[] {
   }
   return [];
 }
-const refusedOptions = (...parameters: string[]) => faultsOf(() => readBox({ parameters, environment: {} }));
-const refusedVariables = (changes: Readonly<Record<string, string | undefined>>) =>
-  faultsOf(() => readBoxConfig({ ...MACHINE, ...changes }));
+const optionErrors = (...parameters: string[]) => collectErrors(() => readBox({ parameters, environment: {} }));
+const variableErrors = (changes: Readonly<Record<string, string | undefined>>) =>
+  collectErrors(() => readBoxConfig({ ...PRODUCTION_VARIABLES, ...changes }));
 
 test('equivalent variables and options produce the same configuration', () => {
-  const byVariables = readBox({ parameters: [], environment: { ...MACHINE, PATH: '/bin' } });
+  const byVariables = readBox({ parameters: [], environment: { ...PRODUCTION_VARIABLES, PATH: '/bin' } });
   const parameters = [...PRODUCTION, '--data', '/var/lib/picl-idp', '--ses', 'us-east-1', '--bounce-queue', QUEUE];
   expect(readBox({ parameters, environment: {} })).toEqual(byVariables);
   expect(byVariables).toMatchObject({ BOX_PORT: 9000, BOX_PRODUCTION: true, BOX_SES_REGION: 'us-east-1' });
@@ -102,7 +102,7 @@ test('--rate-limit-exempt passes ranges and single addresses of both families to
 test.each(['192.0.2.0/33', '2001:db8::/129', '192.0.2/24', '192.0.2.0/', 'example.org', 'fe80::1%eth0', ''])(
   '--rate-limit-exempt names the invalid entry "%s"',
   (range) => {
-    expect(refusedOptions('--rate-limit-exempt', `::1,${range}`)).toEqual([
+    expect(optionErrors('--rate-limit-exempt', `::1,${range}`)).toEqual([
       `--rate-limit-exempt: got "::1,${range}", allowed: 1 to 256 comma-separated IP addresses or CIDR ranges, such as 192.0.2.0/24,2001:db8::/32; "${range}" is neither`,
     ]);
   },
@@ -114,7 +114,7 @@ test('--hawk-skew enables timestamp checks in the webhead', () => {
 });
 
 test('variables are ignored when options are given', () => {
-  const config = readBox({ parameters: ['--port', '0'], environment: MACHINE });
+  const config = readBox({ parameters: ['--port', '0'], environment: PRODUCTION_VARIABLES });
   expect(config).toMatchObject({ BOX_PORT: 0, BOX_PRODUCTION: false });
   expect(config.BOX_SES_REGION).toBeUndefined();
 });
@@ -156,7 +156,7 @@ test('defaults to SQLite, and gives each role separate credentials with Cassandr
 test('--https enables TLS only on the webhead and token server', () => {
   const config = readBox({ parameters: ['--https'], environment: {} });
   const certificate = { authorityFile: '/d/a.pem', certificateFile: '/d/c.pem', keyFile: '/d/k.pem' };
-  const { publicUrl, mailUrl, tokensUrl, roles } = planBox(config, { ...PLACES, ring: undefined, certificate });
+  const { publicUrl, mailUrl, tokensUrl, roles } = planBox(config, { ...PLAN_OPTIONS, ring: undefined, certificate });
   expect([publicUrl, mailUrl, tokensUrl]).toEqual([
     'https://127.0.0.1:1',
     'http://127.0.0.1:2',
@@ -164,7 +164,7 @@ test('--https enables TLS only on the webhead and token server', () => {
   ]);
   const secured = roles.filter(({ heartbeatUrl }) => heartbeatUrl.startsWith('https:')).map(({ name }) => name);
   expect(secured).toEqual(['webhead', 'tokenserver']);
-  expect(refusedOptions('--https', '--public-url', 'https://a.example.org')).toEqual([
+  expect(optionErrors('--https', '--public-url', 'https://a.example.org')).toEqual([
     '--public-url: got "https://a.example.org", allowed: unset when --https is set',
   ]);
 });
@@ -187,13 +187,13 @@ test('production with --ses configures SES, the bounce queue and one trusted pro
 });
 
 test('--proxies and --listen override the defaults', () => {
-  const asked = [...PRODUCTION, '--ses', 'eu-west-1', '--proxies', '2', '--listen', '[::]'];
-  const { webhead, sink } = rolesOf(asked);
+  const args = [...PRODUCTION, '--ses', 'eu-west-1', '--proxies', '2', '--listen', '[::]'];
+  const { webhead, sink } = rolesOf(args);
   expect(webhead).toMatchObject({ WEBHEAD_LISTEN_HOST: '::', WEBHEAD_CLIENT_ADDRESS_DEPTH: 2 });
   // The mail sink does not run when real email is sent.
   expect(sink).toBeUndefined();
   expect(rolesOf(['--proxies', '1']).webhead.WEBHEAD_CLIENT_ADDRESS_DEPTH).toBe(1);
-  expect(refusedOptions('--proxies', '11')).toEqual(['--proxies: got "11", allowed: a whole number from 0 to 10']);
+  expect(optionErrors('--proxies', '11')).toEqual(['--proxies: got "11", allowed: a whole number from 0 to 10']);
 });
 
 test.each([
@@ -204,7 +204,7 @@ test.each([
   ['localhost', 'http://localhost:1'],
 ])('a box that listens on %s advertises %s', (host, url) => {
   const config = readBox({ parameters: ['--listen', host], environment: {} });
-  const plan = planBox(config, { ...PLACES, ring: undefined });
+  const plan = planBox(config, { ...PLAN_OPTIONS, ring: undefined });
   expect(plan.publicUrl).toBe(url);
   expect(plan.mailUrl).toBe(url.replace(/1$/, '2'));
   const inner = plan.roles.filter(({ name }) => ['keysigner', 'dbwriter'].includes(name));
@@ -212,26 +212,26 @@ test.each([
 });
 
 test('an IPv6 listen address may be in brackets', () => {
-  expect(readBoxConfig({ ...MACHINE, BOX_LISTEN_HOST: '[::1]' }).BOX_LISTEN_HOST).toBe('::1');
+  expect(readBoxConfig({ ...PRODUCTION_VARIABLES, BOX_LISTEN_HOST: '[::1]' }).BOX_LISTEN_HOST).toBe('::1');
   expect(readBox({ parameters: ['--listen', '[::1]'], environment: {} }).BOX_LISTEN_HOST).toBe('::1');
 });
 
 test('--url sets the URL of every service, and its errors are reported once', () => {
   const url = 'https://sync.example.org';
-  const asked = ['--production', '--smtp', 'mail.example.org', '--sender', 'accounts@example.org', '--url', url];
-  const { webhead, tokenserver, dbwriter, syncstorage } = rolesOf(asked);
+  const args = ['--production', '--smtp', 'mail.example.org', '--sender', 'accounts@example.org', '--url', url];
+  const { webhead, tokenserver, dbwriter, syncstorage } = rolesOf(args);
   expect(webhead).toMatchObject({ WEBHEAD_PUBLIC_URL: url, WEBHEAD_TOKENS_URL: url });
   expect(tokenserver).toMatchObject({ TOKENSERVER_PUBLIC_URL: url, TOKENSERVER_ACCOUNTS_URL: url });
   // Capacity and quota keep open sign-up from filling the disk.
   expect(dbwriter).toMatchObject({ DBWRITER_STORAGE_NODE: url, DBWRITER_STORAGE_NODE_CAPACITY: 100 });
   expect(syncstorage).toMatchObject({ SYNCSTORAGE_PUBLIC_URL: url, SYNCSTORAGE_SQLITE_FILE: '/d/records.sqlite' });
   expect(syncstorage).toMatchObject({ SYNCSTORAGE_QUOTA_MIB: 1000 });
-  expect(rolesOf([...asked, '--storage-quota', '50']).syncstorage).toMatchObject({ SYNCSTORAGE_QUOTA_MIB: 50 });
+  expect(rolesOf([...args, '--storage-quota', '50']).syncstorage).toMatchObject({ SYNCSTORAGE_QUOTA_MIB: 50 });
   expect(rolesOf([]).syncstorage).not.toHaveProperty('SYNCSTORAGE_QUOTA_MIB');
-  expect(refusedOptions(...asked.slice(0, -1), 'http://sync.example.org')).toEqual([
+  expect(optionErrors(...args.slice(0, -1), 'http://sync.example.org')).toEqual([
     '--url: got "http://sync.example.org", allowed: an https URL in production',
   ]);
-  expect(refusedOptions('--url', `https://${'a'.repeat(60)}.org`)).toEqual([
+  expect(optionErrors('--url', `https://${'a'.repeat(60)}.org`)).toEqual([
     expect.stringMatching(/^--url: .* 64 characters at most$/),
   ]);
 });
@@ -239,7 +239,7 @@ test('--url sets the URL of every service, and its errors are reported once', ()
 test('with --https, the storage service uses TLS only if its URL is https', () => {
   const certificate = { authorityFile: '/a', certificateFile: '/c', keyFile: '/k' };
   const storageOf = (...parameters: string[]) =>
-    planBox(readBox({ parameters, environment: {} }), { ...PLACES, ring: undefined, certificate }).roles.at(-1);
+    planBox(readBox({ parameters, environment: {} }), { ...PLAN_OPTIONS, ring: undefined, certificate }).roles.at(-1);
   expect(storageOf('--https')?.heartbeatUrl).toBe('http://127.0.0.1:7/__heartbeat__');
   const own = storageOf('--https', '--listen', '192.168.1.9', '--storage-url', 'https://192.168.1.9:8000');
   expect(own?.heartbeatUrl).toBe('https://192.168.1.9:7/__heartbeat__');
@@ -247,8 +247,8 @@ test('with --https, the storage service uses TLS only if its URL is https', () =
 });
 
 test('--loadtest requires a loopback address, because its key is public', () => {
-  expect(refusedOptions('--loadtest', '--listen', '127.0.0.2')).toEqual([]);
-  expect(refusedOptions('--loadtest', '--listen', '0.0.0.0')).toEqual([
+  expect(optionErrors('--loadtest', '--listen', '127.0.0.2')).toEqual([]);
+  expect(optionErrors('--loadtest', '--listen', '0.0.0.0')).toEqual([
     '--loadtest: got "true", allowed: false unless --listen is a loopback address',
   ]);
 });
@@ -268,19 +268,19 @@ test('--oauth-clients is passed to the webhead', () => {
   expect(rolesOf([]).webhead.WEBHEAD_OAUTH_CLIENTS).toBeUndefined();
   const { webhead } = rolesOf(['--oauth-clients', JSON.stringify([client])]);
   expect(webhead.WEBHEAD_OAUTH_CLIENTS).toEqual([client]);
-  expect(refusedOptions('--oauth-clients', '{}')).toEqual([
+  expect(optionErrors('--oauth-clients', '{}')).toEqual([
     expect.stringMatching(/^--oauth-clients: got "{}", allowed: a JSON list of clients, /),
   ]);
 });
 
 test('production requires exactly one of SMTP and SES', () => {
-  expect(refusedOptions(...PRODUCTION)).toEqual([
+  expect(optionErrors(...PRODUCTION)).toEqual([
     '--smtp: is missing, and so is --ses; production needs one of them to send email',
   ]);
-  expect(refusedOptions(...PRODUCTION, '--smtp', 'mail.example.org:587', '--ses', 'us-east-1')).toEqual([
+  expect(optionErrors(...PRODUCTION, '--smtp', 'mail.example.org:587', '--ses', 'us-east-1')).toEqual([
     '--smtp: got "mail.example.org:587", allowed: unset when --ses is set: choose one email transport',
   ]);
-  expect(refusedVariables({ BOX_SES_REGION: undefined, BOX_BOUNCE_QUEUE_URL: undefined })).toEqual([
+  expect(variableErrors({ BOX_SES_REGION: undefined, BOX_BOUNCE_QUEUE_URL: undefined })).toEqual([
     'BOX_SMTP: is missing, and so is BOX_SES_REGION; production needs one of them to send email',
   ]);
 });
@@ -295,7 +295,7 @@ test.each([
   ['BOX_SES_REGION', 'US East', 'a region, for example us-east-1'],
   ['BOX_PROCESSES', '257', 'a whole number from 1 to 256'],
 ])('rejects %s=%s', (name, value, allowed) => {
-  expect(refusedVariables({ [name]: value })).toEqual([`${name}: got "${value}", allowed: ${allowed}`]);
+  expect(variableErrors({ [name]: value })).toEqual([`${name}: got "${value}", allowed: ${allowed}`]);
 });
 
 test.each([
@@ -329,14 +329,14 @@ test.each([
   ':25',
   'a/b',
 ])('rejects --smtp %s', (server) => {
-  expect(refusedOptions('--smtp', server)).toEqual([
+  expect(optionErrors('--smtp', server)).toEqual([
     `--smtp: got "${server}", allowed: a mail server: HOST or HOST:PORT, also as smtp://HOST or smtps://HOST, without a login`,
   ]);
 });
 
 test('rejects an SMTP URL with a password, without printing the password', () => {
-  const [fault] = refusedOptions('--smtp', 'smtp://me:p@ss/word@mail.example.org');
-  expect(fault).toMatch(/^--smtp: got "smtp:\.\.\.@mail\.example\.org", allowed: .* without a login$/);
+  const [message] = optionErrors('--smtp', 'smtp://me:p@ss/word@mail.example.org');
+  expect(message).toMatch(/^--smtp: got "smtp:\.\.\.@mail\.example\.org", allowed: .* without a login$/);
 });
 
 test('a local SMTP server needs no TLS, even in production with a login', () => {
@@ -347,7 +347,7 @@ test('a local SMTP server needs no TLS, even in production with a login', () => 
 });
 
 test('rejects --bounce-queue without --ses', () => {
-  expect(refusedOptions('--bounce-queue', QUEUE)).toEqual([`--bounce-queue: got "${QUEUE}", allowed: only with --ses`]);
+  expect(optionErrors('--bounce-queue', QUEUE)).toEqual([`--bounce-queue: got "${QUEUE}", allowed: only with --ses`]);
 });
 
 test.each([
@@ -373,12 +373,12 @@ test.each([
     [...PRODUCTION, '--ses', 'us-east-1', '--store', 'cassandra', '--cassandra-jars', '/jars'],
     '--store: got "cassandra", allowed: sqlite in production: single-node Cassandra is for evaluation only',
   ],
-])('rejects %j', (parameters, fault) => {
-  expect(refusedOptions(...parameters)).toEqual([fault]);
+])('rejects %j', (parameters, message) => {
+  expect(optionErrors(...parameters)).toEqual([message]);
 });
 
 test('command-line defaults do not apply to environment variables', () => {
-  expect(refusedVariables({ BOX_PRODUCTION: undefined, BOX_PORT: undefined })).toEqual([
+  expect(variableErrors({ BOX_PRODUCTION: undefined, BOX_PORT: undefined })).toEqual([
     'BOX_PORT: is missing, allowed: a whole number from 0 to 65535',
     'BOX_PRODUCTION: is missing, allowed: true or false',
   ]);

@@ -17,7 +17,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { checkData, expectKeyring, expectRecords } from '../../app/box/data-checks.ts';
 import { openDataFolder } from '../../app/box/data-folder.ts';
-import { openRingSecrets } from '../../app/box/ring/secrets.ts';
+import { openCassandraSecrets } from '../../app/box/ring/secrets.ts';
 import { startFailureOf } from '../../app/box/start-errors.ts';
 import { sealSecrets } from '../../app/dbwriter/commands/account-secrets.ts';
 import { createKeyring, readKeyring } from '../../app/dbwriter/keyring.ts';
@@ -156,7 +156,7 @@ describe('with accounts in Cassandra', () => {
   beforeEach(async () => {
     const data = await openDataFolder(folder);
     data.release();
-    await openRingSecrets(data.secretsFolder, '127.0.0.1');
+    await openCassandraSecrets(data.secretsFolder, '127.0.0.1');
     mkdirSync(at('ring/data'), { recursive: true });
     await expectKeyring(data, await currentKeyring());
   });

@@ -9,7 +9,7 @@ import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals
 import { type BoxCertificate, openCertificate } from '../../app/box/certificate.ts';
 import { findPorts } from '../../app/box/ports.ts';
 import { createKeyring } from '../../app/dbwriter/keyring.ts';
-import { processesBelow } from '../support/processes.ts';
+import { descendantProcesses } from '../support/processes.ts';
 import { until } from '../support/until.ts';
 import { runAsService, type ServiceRun } from './children/system-service.ts';
 
@@ -89,7 +89,7 @@ describe("a box that trusts the proxy's CA", () => {
     ['keysigner', 'keysigner'],
     ['dbwriter', 'dbwriter'],
   ])('fails the check %s while that service hangs', async (check, program) => {
-    const child = (await processesBelow(box.pid)).find(({ command }) => command.includes(`/${program}.js`));
+    const child = (await descendantProcesses(box.pid)).find(({ command }) => command.includes(`/${program}.js`));
     if (child === undefined) throw new Error(`${program} does not run`);
     process.kill(child.pid, 'SIGSTOP');
     await untilFailing(check).finally(() => process.kill(child.pid, 'SIGCONT'));

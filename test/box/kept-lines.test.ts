@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, w
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { keepLines } from '../../app/box/kept-lines.ts';
+import { createRotatingLog } from '../../app/box/kept-lines.ts';
 
 const BYTES_MAX = 16_000;
 const LINE = `${'x'.repeat(99)}\n`;
@@ -20,13 +20,13 @@ afterEach(() => rmSync(folder, { recursive: true }));
 test('keeps the newest lines within the size limit', () => {
   let time = Date.now();
   const now = () => (time += 10);
-  const keep = keepLines({ folder, tellLost: () => undefined, bytesMax: BYTES_MAX, now });
+  const append = createRotatingLog({ folder, onDropped: () => undefined, bytesMax: BYTES_MAX, now });
   for (let count = 0; count < 500; count += 1) {
-    keep(LINE);
+    append(LINE);
     const bytes = readdirSync(folder).reduce((sum, name) => sum + statSync(join(folder, name)).size, 0);
     expect(bytes).toBeLessThanOrEqual(BYTES_MAX);
   }
-  keep('last\n');
+  append('last\n');
   expect(readdirSync(folder).length).toBeGreaterThan(10);
   expect(readFileSync(join(folder, readdirSync(folder).sort().at(-1) ?? ''), 'utf8')).toMatch(/last\n$/);
 });
@@ -39,13 +39,13 @@ test('deletes files older than 14 days and keeps newer ones', () => {
     writeFileSync(join(folder, name), LINE);
     utimesSync(join(folder, name), Date.now() / 1000 - days * DAY_SECONDS, Date.now() / 1000 - days * DAY_SECONDS);
   }
-  keepLines({ folder, tellLost: () => undefined })(LINE);
+  createRotatingLog({ folder, onDropped: () => undefined })(LINE);
   expect(readdirSync(folder)).not.toContain(OLD);
   expect(readdirSync(folder)).toContain(`next-${OLD}`);
 });
 
 test('does not throw if the folder cannot be created', () => {
   writeFileSync(join(folder, 'file'), '');
-  const keep = keepLines({ folder: join(folder, 'file'), tellLost: () => undefined });
-  expect(() => keep(LINE)).not.toThrow();
+  const append = createRotatingLog({ folder: join(folder, 'file'), onDropped: () => undefined });
+  expect(() => append(LINE)).not.toThrow();
 });

@@ -2,7 +2,7 @@
 
 import { afterAll, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../app/client/client.ts';
-import { findAccess, readPlace } from '../releases/people.ts';
+import { findAccess, readAssignment } from '../releases/people.ts';
 import { startBox, type TestBox } from '../support/box.ts';
 import { describeRingNode } from '../support/ring/describe-ring.ts';
 
@@ -20,7 +20,7 @@ describeRingNode('a box with --store cassandra', () => {
   const client = () => createAccountsClient({ url: box.accountsUrl });
   const placeOf = async (session: string) => {
     const { accessToken, rotated } = await findAccess(client(), session);
-    return readPlace(box.tokensUrl, { authorization: `Bearer ${accessToken}`, 'x-keyid': `${rotated}-qqqq` });
+    return readAssignment(box.tokensUrl, { authorization: `Bearer ${accessToken}`, 'x-keyid': `${rotated}-qqqq` });
   };
 
   test(

@@ -6,16 +6,16 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../app/client/client.ts';
 import { SYNC_SCOPE } from '../../app/oauth/scopes.ts';
 import { nodesCommand, purgeCommand, secretsCommand, usersCommand } from '../../app/operator/assignments/commands.ts';
-import { typed } from '../operator/support/picl-idp.ts';
+import { runInProcess } from '../operator/support/picl-idp.ts';
 import { startBox, type TestBox } from '../support/box.ts';
-import { askNode } from '../support/storage-node.ts';
+import { callStorageNode } from '../support/storage-node.ts';
 import { until } from '../support/until.ts';
 
 const STEP_MS = 120_000;
 const ANA = { email: 'ana@example.org', password: 'a password' };
 const PARAMETERS = ['--storage-port', '0', '--processes', '1'];
 
-type Token = Parameters<typeof askNode>[0] & { readonly uid: number };
+type Token = Parameters<typeof callStorageNode>[0] & { readonly uid: number };
 
 let box: TestBox;
 let session: string;
@@ -33,7 +33,7 @@ const move = async (whileStopped = () => {}) => {
 };
 const operate = async (...parameters: string[]) => {
   const commands = [nodesCommand(), usersCommand(), secretsCommand(), purgeCommand()];
-  const { code, stdout, stderr } = await typed(commands, [...parameters, '--data', box.dataFolder]);
+  const { code, stdout, stderr } = await runInProcess(commands, [...parameters, '--data', box.dataFolder]);
   expect([code, stderr]).toEqual([0, '']);
   return stdout;
 };
@@ -54,9 +54,9 @@ const syncToken = async (): Promise<Token> => {
 };
 const upload = async (token: Token, id: string) => {
   const request = { method: 'PUT', path: `/storage/bookmarks/${id}`, headers: { 'content-type': 'application/json' } };
-  return (await askNode(token, { ...request, body: '{"payload":"sealed"}' })).status;
+  return (await callStorageNode(token, { ...request, body: '{"payload":"sealed"}' })).status;
 };
-const bookmarks = async () => (await askNode(await syncToken(), { path: '/storage/bookmarks' })).body;
+const bookmarks = async () => (await callStorageNode(await syncToken(), { path: '/storage/bookmarks' })).body;
 
 test(
   'data, node settings and secrets follow the box',

@@ -4,44 +4,45 @@ import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { nodesCommand, purgeCommand, secretsCommand, usersCommand } from '../../app/operator/assignments/commands.ts';
-import { typed } from '../operator/support/picl-idp.ts';
+import { runInProcess } from '../operator/support/picl-idp.ts';
 import { startBox, type TestBox } from '../support/box.ts';
-import { askNode, type StorageNode, startStorageNode } from '../support/storage-node.ts';
-import { createSyncPerson, type SyncPerson } from '../support/sync-person.ts';
+import { callStorageNode, type StorageNode, startStorageNode } from '../support/storage-node.ts';
+import { createSyncUser, type SyncUser } from '../support/sync-person.ts';
 import { until } from '../support/until.ts';
 
 const STEP_MS = 60_000;
 /** The storage service reloads its secrets every 10 s, and the token server every 30 s. */
-const READ_MS_MAX = 40_000;
+const RELOAD_TIMEOUT_MS = 40_000;
 const RECORD = { method: 'PUT', path: '/storage/bookmarks/abc', headers: { 'content-type': 'application/json' } };
 
 let box: TestBox;
 let other: StorageNode;
-let ana: SyncPerson;
+let ana: SyncUser;
 beforeAll(async () => {
   [box, other] = await Promise.all([startBox(), startStorageNode()]);
-  ana = await createSyncPerson(box, 'ana@example.org');
+  ana = await createSyncUser(box, 'ana@example.org');
 }, STEP_MS);
 afterAll(async () => {
   await Promise.all([box?.stop(), other?.stop()]);
 }, STEP_MS);
 
 const untilRead = (holds: () => Promise<boolean>) =>
-  until('the new secret', holds, { msMax: READ_MS_MAX, everyMs: 200 });
+  until('the new secret', holds, { msMax: RELOAD_TIMEOUT_MS, everyMs: 200 });
 const operate = async (...parameters: string[]) => {
   const commands = [nodesCommand(), usersCommand(), secretsCommand(), purgeCommand()];
-  const { code, stdout, stderr } = await typed(commands, [...parameters, '--data', box.dataFolder]);
+  const { code, stdout, stderr } = await runInProcess(commands, [...parameters, '--data', box.dataFolder]);
   expect([code, stderr]).toEqual([0, '']);
   return stdout;
 };
 /** Gets a token, stores a record with it, and returns the token. */
 const store = async () => {
-  const { status, body: token } = await ana.ask();
+  const { status, body: token } = await ana.requestToken();
   expect([status, token.api_endpoint]).toEqual([200, `${box.storageUrl}/1.5/${token.uid}`]);
-  expect((await askNode(token, { ...RECORD, body: '{"payload":"sealed"}' })).status).toBe(200);
+  expect((await callStorageNode(token, { ...RECORD, body: '{"payload":"sealed"}' })).status).toBe(200);
   return token;
 };
-const collectionsOf = async (token: Awaited<ReturnType<typeof store>>) => Object.keys((await askNode(token)).body);
+const collectionsOf = async (token: Awaited<ReturnType<typeof store>>) =>
+  Object.keys((await callStorageNode(token)).body);
 
 test(
   'secrets rotate: the new secret is accepted without a restart, and existing tokens stay valid',
@@ -63,9 +64,9 @@ test(
     const line = await operate('nodes', 'add', other.url, '--capacity', '10');
     other.secrets.push(line.trim().split(':').at(-1) ?? '');
     await operate('users', 'migrate', ana.mailbox);
-    expect((await ana.ask()).body.api_endpoint).toContain(other.url);
+    expect((await ana.requestToken()).body.api_endpoint).toContain(other.url);
     await operate('users', 'migrate', ana.mailbox);
-    const { body: after } = await ana.ask();
+    const { body: after } = await ana.requestToken();
     expect([after.api_endpoint, after.uid === before.uid]).toEqual([`${box.storageUrl}/1.5/${after.uid}`, false]);
     expect(await collectionsOf(after)).toEqual([]);
 
@@ -87,10 +88,10 @@ test(
     expect(await operate('nodes', 'compromise', box.storageUrl)).toContain(
       '`npm start` replaces its secrets within 10 s',
     );
-    await untilRead(async () => (await askNode(before)).status === 401);
-    expect((await ana.ask()).status).toBe(503);
+    await untilRead(async () => (await callStorageNode(before)).status === 401);
+    expect((await ana.requestToken()).status).toBe(503);
     await operate('nodes', 'update', box.storageUrl, '--no-closed');
-    await untilRead(async () => (await askNode((await ana.ask()).body)).status === 200);
+    await untilRead(async () => (await callStorageNode((await ana.requestToken()).body)).status === 200);
     const after = await store();
     expect(after.uid).not.toBe(before.uid);
   },
@@ -103,7 +104,7 @@ test(
     const first = await startBox({ parameters: ['--storage-node', other.url] });
     await first.stop({ keepData: true });
     const second = await startBox({ dataFolder: first.dataFolder, parameters: ['--storage-port', '0'] });
-    const { stdout } = await typed([nodesCommand()], ['nodes', 'list', '--json', '--data', second.dataFolder]);
+    const { stdout } = await runInProcess([nodesCommand()], ['nodes', 'list', '--json', '--data', second.dataFolder]);
     await second.stop();
     expect(JSON.parse(stdout)).toMatchObject([{ node: second.storageUrl }]);
   },

@@ -3,7 +3,7 @@
 import { describe, expect, test } from '@jest/globals';
 import { readBox } from '../../app/box/options.ts';
 import { storageHostOf, storageNodeOf, storagePort, withStorageNode } from '../../app/box/own-storage.ts';
-import type { StorageBefore } from '../../app/box/storage-before.ts';
+import type { StorageHistory } from '../../app/box/storage-before.ts';
 
 const URL = 'https://sync.example.org';
 const PRODUCTION = ['--production', '--smtp', 'mail.example.org', '--sender', 'accounts@example.org', '--url', URL];
@@ -11,17 +11,17 @@ const SECRET = { since: 1, secret: 'a'.repeat(64) };
 
 const configOf = (parameters: readonly string[]) => readBox({ parameters, environment: {} });
 /** Builds the state left by earlier runs. @param own the nodes that were the built-in storage service */
-const leftBy = (nodes: readonly string[], own: readonly string[] = []): StorageBefore => ({
+const historyOf = (nodes: readonly string[], own: readonly string[] = []): StorageHistory => ({
   nodeSecrets: { kind: 'listed', nodes: Object.fromEntries(nodes.map((node) => [node, [SECRET]])) },
   hasRecords: own.length > 0,
   addresses: own,
   people: new Map(nodes.map((node) => [node, 1])),
 });
-const NEW = leftBy([]);
-const [USUAL, TAKEN] = ['http://127.0.0.1:8000', 'http://127.0.0.1:4711'] as const;
+const NEW = historyOf([]);
+const [DEFAULT_NODE, TAKEN] = ['http://127.0.0.1:8000', 'http://127.0.0.1:4711'] as const;
 
 describe('in development', () => {
-  test.each<[string, readonly string[], StorageBefore, unknown]>([
+  test.each<[string, readonly string[], StorageHistory, unknown]>([
     ['a new box uses port 8000 if it is free', [], NEW, { ifFree: 8000 }],
     ['a new box with --port 0 uses any free port', ['--port', '0'], NEW, 0],
     ['--storage-port sets the port', ['--storage-port', '8001'], NEW, 8001],
@@ -30,28 +30,33 @@ describe('in development', () => {
     [
       'a box from a release without the service prefers port 8000',
       [],
-      leftBy(['http://127.0.0.1:8000']),
+      historyOf(['http://127.0.0.1:8000']),
       { ifFree: 8000 },
     ],
     [
       'a box from a release without the service prefers port 8000 even with --port 0',
       ['--port', '0'],
-      leftBy(['http://127.0.0.1:8000']),
+      historyOf(['http://127.0.0.1:8000']),
       { ifFree: 8000 },
     ],
-    ['a randomly chosen port is reused', ['--port', '0'], leftBy([TAKEN], [TAKEN]), { ifFree: 4711 }],
-    ['a randomly chosen port is reused even without --port 0', [], leftBy([TAKEN], [TAKEN]), { ifFree: 4711 }],
-    ['the port is reused after a period with an external node', [], leftBy([USUAL, TAKEN], [USUAL]), { ifFree: 8000 }],
+    ['a randomly chosen port is reused', ['--port', '0'], historyOf([TAKEN], [TAKEN]), { ifFree: 4711 }],
+    ['a randomly chosen port is reused even without --port 0', [], historyOf([TAKEN], [TAKEN]), { ifFree: 4711 }],
+    [
+      'the port is reused after a period with an external node',
+      [],
+      historyOf([DEFAULT_NODE, TAKEN], [DEFAULT_NODE]),
+      { ifFree: 8000 },
+    ],
     [
       'the most recent port is reused when --storage-port is dropped',
       [],
-      leftBy([USUAL, TAKEN], [USUAL, TAKEN]),
+      historyOf([DEFAULT_NODE, TAKEN], [DEFAULT_NODE, TAKEN]),
       { ifFree: 4711 },
     ],
     [
       'a box that used only an external node prefers port 8000',
       [],
-      leftBy(['http://127.0.0.1:5000']),
+      historyOf(['http://127.0.0.1:5000']),
       { ifFree: 8000 },
     ],
   ])('%s', (_, parameters, known, port) => expect(storagePort(configOf(parameters), known)).toEqual(port));
@@ -70,9 +75,9 @@ describe('in development', () => {
 
   test('users keep their node address while another program occupies its port', () => {
     const config = configOf(['--port', '0']);
-    const wish = storagePort(config, leftBy([TAKEN], [TAKEN]));
-    expect(storageNodeOf(withStorageNode(config, wish, 0), 0)).toBe(TAKEN);
-    expect(withStorageNode(config, wish, 4711)).toBe(config);
+    const requested = storagePort(config, historyOf([TAKEN], [TAKEN]));
+    expect(storageNodeOf(withStorageNode(config, requested, 0), 0)).toBe(TAKEN);
+    expect(withStorageNode(config, requested, 4711)).toBe(config);
   });
 
   test.each([
@@ -85,8 +90,8 @@ describe('in development', () => {
 });
 
 describe('in production', () => {
-  const others = leftBy(['https://storage.example.org']);
-  test.each<[string, readonly string[], StorageBefore, unknown]>([
+  const others = historyOf(['https://storage.example.org']);
+  test.each<[string, readonly string[], StorageHistory, unknown]>([
     ['a box without nodes uses port 8000 if it is free', [], NEW, { ifFree: 8000 }],
     ['operator-added nodes disable the service', [], others, undefined],
     [
@@ -96,9 +101,9 @@ describe('in production', () => {
       undefined,
     ],
     ['--storage-url enables the service alongside operator-added nodes', ['--storage-url', URL], others, 8000],
-    ['an external node at the token server URL disables the service', [], leftBy([URL]), undefined],
+    ['an external node at the token server URL disables the service', [], historyOf([URL]), undefined],
     // Failing to start is better than making the users' data unreachable.
-    ['a box with Sync data requires port 8000', [], leftBy([URL, 'https://storage.example.org'], [URL]), 8000],
+    ['a box with Sync data requires port 8000', [], historyOf([URL, 'https://storage.example.org'], [URL]), 8000],
     ['--storage-node disables the service', ['--storage-node', 'https://s.example.org'], NEW, undefined],
     [
       'a token server URL that is too long for a node disables the service',

@@ -15,19 +15,19 @@ const PRODUCTION = [
   ...['--sender', 'accounts@example.org'],
 ];
 
-const USUAL = 'http://127.0.0.1:8000';
-const NOTHING_BEFORE = { hasRecords: false, addresses: [] as readonly string[], people: new Map<string, number>() };
+const DEFAULT_NODE = 'http://127.0.0.1:8000';
+const EMPTY_HISTORY = { hasRecords: false, addresses: [] as readonly string[], people: new Map<string, number>() };
 
 /** Returns the warnings, and asserts that each starts with an option or variable name. */
-function doubtsOf(
-  asked: StartRequest,
+function warningsOf(
+  request: StartRequest,
   {
     isStoragePortTaken,
-    before = NOTHING_BEFORE,
-  }: { readonly isStoragePortTaken: boolean; readonly before?: typeof NOTHING_BEFORE },
+    before = EMPTY_HISTORY,
+  }: { readonly isStoragePortTaken: boolean; readonly before?: typeof EMPTY_HISTORY },
 ): readonly string[] {
-  const config = readBox(asked);
-  const doubts = startWarnings(asked, config, {
+  const config = readBox(request);
+  const warnings = startWarnings(request, config, {
     publicUrl: config.BOX_PUBLIC_URL ?? 'http://127.0.0.1:9000',
     tokensUrl: config.BOX_TOKEN_URL ?? (config.BOX_PRODUCTION ? undefined : 'http://127.0.0.1:9002'),
     storageNode: storageNodeOf(config, isStoragePortTaken ? 0 : 8000),
@@ -35,11 +35,11 @@ function doubtsOf(
     storagePort: isStoragePortTaken || config.BOX_STORAGE_NODE !== undefined ? 0 : (config.BOX_STORAGE_PORT ?? 8000),
     storageBefore: before,
   });
-  for (const doubt of doubts) expect(doubt).toMatch(/^(--[a-z-]+|BOX_[A-Z_]+): .{20}/);
-  return doubts;
+  for (const warning of warnings) expect(warning).toMatch(/^(--[a-z-]+|BOX_[A-Z_]+): .{20}/);
+  return warnings;
 }
-const doubted = (parameters: readonly string[], environment: StartRequest['environment'] = {}) =>
-  doubtsOf({ parameters, environment }, { isStoragePortTaken: false }).map((doubt) => doubt.replace(/:.*/, ''));
+const warnedSettings = (parameters: readonly string[], environment: StartRequest['environment'] = {}) =>
+  warningsOf({ parameters, environment }, { isStoragePortTaken: false }).map((warning) => warning.replace(/:.*/, ''));
 
 test.each([
   [
@@ -64,7 +64,7 @@ test.each([
     ['--token-url', '--token-port', '--storage-node'],
   ],
 ])('%j warns about %j', (parameters, settings) => {
-  expect(doubted(parameters)).toEqual(settings);
+  expect(warnedSettings(parameters)).toEqual(settings);
 });
 
 test.each([
@@ -75,38 +75,38 @@ test.each([
   [[...PRODUCTION, '--listen', '0.0.0.0', '--token-url', 'https://tokens.example.org']],
   [['--storage-node', 'http://127.0.0.1:8000']],
   [['--listen', '192.168.1.9', '--smtp', 'localhost', '--storage-url', 'http://192.168.1.9:8000']],
-])('%j produces no warnings', (parameters) => expect(doubted(parameters)).toEqual([]));
+])('%j produces no warnings', (parameters) => expect(warnedSettings(parameters)).toEqual([]));
 
 test.each([
   [[], 'users are sent to that program for their data, at http://127.0.0.1:8000'],
   [[...PRODUCTION, '--token-url', 'https://tokens.example.org'], 'users cannot sync yet'],
 ])('%j explains the consequence of a busy storage port', (parameters, meaning) => {
-  expect(doubtsOf({ parameters, environment: {} }, { isStoragePortTaken: true })).toEqual([
+  expect(warningsOf({ parameters, environment: {} }, { isStoragePortTaken: true })).toEqual([
     expect.stringMatching(new RegExp(`^--storage-port: .*${meaning}`)),
   ]);
 });
 
 test('a box with Sync data advises freeing the storage port', () => {
-  const before = { hasRecords: true, addresses: [USUAL], people: new Map([[USUAL, 3]]) };
-  expect(doubtsOf({ parameters: [], environment: {} }, { isStoragePortTaken: true, before })).toEqual([
+  const before = { hasRecords: true, addresses: [DEFAULT_NODE], people: new Map([[DEFAULT_NODE, 3]]) };
+  expect(warningsOf({ parameters: [], environment: {} }, { isStoragePortTaken: true, before })).toEqual([
     expect.stringMatching(/^--storage-port: .*stop that program/),
   ]);
 });
 
 test("warns when a new storage service takes over an external server's address", () => {
-  const before = { ...NOTHING_BEFORE, people: new Map([[USUAL, 3]]) };
-  const doubts = (parameters: readonly string[], changes = {}) =>
-    doubtsOf({ parameters, environment: {} }, { isStoragePortTaken: false, before: { ...before, ...changes } });
-  expect(doubts([])).toEqual([
+  const before = { ...EMPTY_HISTORY, people: new Map([[DEFAULT_NODE, 3]]) };
+  const warnings = (parameters: readonly string[], changes = {}) =>
+    warningsOf({ parameters, environment: {} }, { isStoragePortTaken: false, before: { ...before, ...changes } });
+  expect(warnings([])).toEqual([
     expect.stringMatching(/^--storage-node: .*users have stored.*with --storage-node http:\S+:8000$/),
   ]);
-  expect(doubts(['--storage-node', USUAL])).toEqual([]);
-  expect(doubts([], { hasRecords: true, addresses: [USUAL] })).toEqual([]);
-  expect(doubts([], { people: new Map([[USUAL, 0]]) })).toEqual([]);
+  expect(warnings(['--storage-node', DEFAULT_NODE])).toEqual([]);
+  expect(warnings([], { hasRecords: true, addresses: [DEFAULT_NODE] })).toEqual([]);
+  expect(warnings([], { people: new Map([[DEFAULT_NODE, 0]]) })).toEqual([]);
 });
 
 test('lists the variables that are ignored because options were given', () => {
-  expect(doubted(['--port', '0'], { BOX_PUBLIC_URL: 'https://accounts.example.org', PATH: '/bin' })).toEqual([
+  expect(warnedSettings(['--port', '0'], { BOX_PUBLIC_URL: 'https://accounts.example.org', PATH: '/bin' })).toEqual([
     'BOX_PUBLIC_URL',
   ]);
 });

@@ -45,7 +45,7 @@ function verify(text: string, { audience = AUDIENCE, now = NOW, issuerKeys }: Tr
   return user;
 }
 
-function faultOf(text: string, trust: Trust): string {
+function outcomeOf(text: string, trust: Trust): string {
   try {
     verify(text, trust);
     return 'accepted';
@@ -74,18 +74,20 @@ describe("the sample assertion from the original token server's library", () => 
     }));
   test('is rejected for another host, scheme or port', () => {
     for (const audience of ['https://other.example', 'http://token.services.mozilla.com', `${AUDIENCE}:444`])
-      expect(faultOf(assertion, { ...trust, audience })).toBe('audience');
+      expect(outcomeOf(assertion, { ...trust, audience })).toBe('audience');
   });
   test('expires at the exact millisecond', () => {
-    expect(faultOf(assertion, { ...trust, now: 32503679999999 })).toBe('accepted');
-    expect(faultOf(assertion, { ...trust, now: 32503680000000 })).toBe('expired');
+    expect(outcomeOf(assertion, { ...trust, now: 32503679999999 })).toBe('accepted');
+    expect(outcomeOf(assertion, { ...trust, now: 32503680000000 })).toBe('expired');
   });
   test('is rejected if any character changes', () =>
     fc.assert(
       fc.property(fc.nat(assertion.length - 1), fc.constantFrom(...'aZ0-_.~'), (at, character) => {
         const changed = assertion.slice(0, at) + character + assertion.slice(at + 1);
         // The trailing bits of a base64url part can be unused.
-        expect(bytesOfParts(changed) === bytesOfParts(assertion) || faultOf(changed, trust) !== 'accepted').toBe(true);
+        expect(bytesOfParts(changed) === bytesOfParts(assertion) || outcomeOf(changed, trust) !== 'accepted').toBe(
+          true,
+        );
       }),
       { numRuns: 2000 },
     ));
@@ -117,7 +119,7 @@ describe.each(ALGORITHMS)('%s signatures', (algorithm: BrowserIdAlgorithm) => {
   test("from browserid-crypto verify, but not with another issuer's key", async () => {
     const assertion = await makeLibraryAssertion(input());
     expect(verify(assertion, { issuerKeys: [userKey.publicKey, issuerKey.publicKey] }).email).toBe('me@example.com');
-    expect(faultOf(assertion, { issuerKeys: [userKey.publicKey] })).toBe('signature');
+    expect(outcomeOf(assertion, { issuerKeys: [userKey.publicKey] })).toBe('signature');
   });
 
   test('from this project verify with browserid-local-verify', async () => {
@@ -162,8 +164,8 @@ describe('assertion validation', () => {
   const none = `${bundle({ alg: 'none' })}.${assertion.split('.')[1]}.`;
 
   test('accepts a valid assertion in either format', () => {
-    expect(faultOf(makeAssertion(good), trust)).toBe('accepted');
-    expect(faultOf(bundle({ certificates: [certificate], assertion }), trust)).toBe('accepted');
+    expect(outcomeOf(makeAssertion(good), trust)).toBe('accepted');
+    expect(outcomeOf(bundle({ certificates: [certificate], assertion }), trust)).toBe('accepted');
   });
 
   test.each([
@@ -186,7 +188,7 @@ describe('assertion validation', () => {
     ['rejects an address with two at signs', makeAssertion({ ...good, email: 'a@b@example.com' })],
     ['rejects an unknown key algorithm', makeAssertion({ ...good, claims: { 'public-key': { algorithm: 'ES' } } })],
     ['rejects a non-numeric expiry', makeAssertion({ ...good, claims: { exp: 'never' } })],
-  ])('%s', (_what, text) => expect(faultOf(text, trust)).toBe('malformed'));
+  ])('%s', (_what, text) => expect(outcomeOf(text, trust)).toBe('malformed'));
 
   test.each([
     ['chain', 'a certificate chain', `${certificate}~${certificate}~${assertion}`],
@@ -218,10 +220,10 @@ describe('assertion validation', () => {
         claims: { 'public-key': { algorithm: 'RS', n: `1${'3'.repeat(616)}`, e: '9'.repeat(600) } },
       }),
     ],
-  ])('reports %s for %s', (fault, _what, text) => expect(faultOf(text, trust)).toBe(fault));
+  ])('reports %s for %s', (fault, _what, text) => expect(outcomeOf(text, trust)).toBe(fault));
 
   test('tolerates small clock skew', () =>
-    expect(faultOf(makeAssertion({ ...good, claims: { iat: NOW + 9000 } }), trust)).toBe('accepted'));
+    expect(outcomeOf(makeAssertion({ ...good, claims: { iat: NOW + 9000 } }), trust)).toBe('accepted'));
 
   test('preserves integers above 2^53', () => {
     // Edit the JSON text, because JSON.stringify cannot write such an integer.

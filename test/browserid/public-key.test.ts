@@ -1,7 +1,7 @@
 /** Tests validation of client public keys. */
 
 import { describe, expect, test } from '@jest/globals';
-import { clientPublicKey, missingKeyMember } from '../../app/browserid/public-key.ts';
+import { clientPublicKey, missingKeyField } from '../../app/browserid/public-key.ts';
 
 const RSA = { algorithm: 'RS', n: '9'.repeat(617), e: '65537' } as const;
 const DSA = {
@@ -45,4 +45,4 @@ test.each([
   [{ ...DSA, p: undefined }, 'p'],
   [{ ...DSA, q: undefined, g: undefined }, 'q'],
   [{ ...DSA, g: undefined }, 'g'],
-] as const)('the first missing field of %j is %s', (key, member) => expect(missingKeyMember(key)).toBe(member));
+] as const)('the first missing field of %j is %s', (key, member) => expect(missingKeyField(key)).toBe(member));

@@ -11,7 +11,7 @@ interface Request {
 }
 
 /** Whether any of a role's statements allows the request. Deny statements are not supported. */
-export function mayDo({ statements, key: role }: IamRole, { action, resource, context = {} }: Request): boolean {
+export function isAllowed({ statements, key: role }: IamRole, { action, resource, context = {} }: Request): boolean {
   const denied = statements.find(({ effect }) => effect !== 'Allow');
   if (denied !== undefined)
     throw new Error(`${role}: only Allow statements are supported, got ${JSON.stringify(denied)}`);
@@ -19,11 +19,11 @@ export function mayDo({ statements, key: role }: IamRole, { action, resource, co
     ({ actions, resources, conditions }) =>
       actions.some((pattern) => matches(pattern, action)) &&
       resources.some((pattern) => matches(pattern, resource)) &&
-      conditions.every((condition) => holds(condition, context)),
+      conditions.every((condition) => conditionMatches(condition, context)),
   );
 }
 
-function holds(
+function conditionMatches(
   { operator, key, values }: Statement['conditions'][number],
   context: Readonly<Record<string, string>>,
 ): boolean {

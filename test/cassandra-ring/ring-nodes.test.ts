@@ -9,7 +9,7 @@ import type { IamRole } from '../../tools/topology/roles.ts';
 import { LOADTEST, PROD, type Resource, resourcesIn } from '../support/construct-stack.ts';
 import { OTHER_RELEASE, sharedStacks, sharedTopology, stackNamed } from '../topology/support/assembly.ts';
 import { roleOf } from '../topology/support/calls.ts';
-import { mayDo } from './may-do.ts';
+import { isAllowed } from './may-do.ts';
 
 const NODE_PART = /^RingRing(\d+)/;
 const REGIONS = [PROD, LOADTEST].flatMap((environment) => {
@@ -171,10 +171,10 @@ describe('Cassandra node permissions', () => {
       for (const { action, id, kind } of attachments(node)) {
         const resource = `arn:aws:ec2:${region}:${environment.account}:${kind}/${id}`;
         expect(
-          mayDo(node.role, { action, resource, context: { 'aws:ResourceTag/picl-idp:volume': machineTag(node) } }),
+          isAllowed(node.role, { action, resource, context: { 'aws:ResourceTag/picl-idp:volume': machineTag(node) } }),
         ).toBe(true);
         const context = { 'aws:ResourceTag/picl-idp:machine': machineTag(node) };
-        expect(mayDo(node.role, { ...instance(environment.account, region, action), context })).toBe(true);
+        expect(isAllowed(node.role, { ...instance(environment.account, region, action), context })).toBe(true);
       }
     },
   );
@@ -190,12 +190,12 @@ describe('Cassandra node permissions', () => {
       for (const { action, id, kind } of attachments(other)) {
         const resource = `arn:aws:ec2:${region}:${environment.account}:${kind}/${id}`;
         const ofVolume = { 'aws:ResourceTag/picl-idp:volume': machineTag(other) };
-        expect(mayDo(role, { action, resource, context: ofVolume })).toBe(false);
+        expect(isAllowed(role, { action, resource, context: ofVolume })).toBe(false);
         const context = { 'aws:ResourceTag/picl-idp:machine': machineTag(other) };
-        expect(mayDo(role, { ...instance(environment.account, region, action), context })).toBe(false);
+        expect(isAllowed(role, { ...instance(environment.account, region, action), context })).toBe(false);
       }
     }
-    expect(mayDo(role, instance(environment.account, region, 'ec2:AttachVolume'))).toBe(false);
+    expect(isAllowed(role, instance(environment.account, region, 'ec2:AttachVolume'))).toBe(false);
   });
 
   test.each(ALL_NODES)(
@@ -204,7 +204,7 @@ describe('Cassandra node permissions', () => {
       const arn = (name: string) =>
         `arn:aws:secretsmanager:${region}:${environment.account}:secret:picl-idp/${environment.name}/${name}-AbCdEf`;
       const reads = (name: string) =>
-        mayDo(node.role, { action: 'secretsmanager:GetSecretValue', resource: arn(name) });
+        isAllowed(node.role, { action: 'secretsmanager:GetSecretValue', resource: arn(name) });
       expect(reads(`ring-node/${node.name}`)).toBe(true);
       const others = ALL_NODES.map((other) => other.node.name).filter((name) => name !== node.name);
       const forbidden = [...others.map((name) => `ring-node/${name}`), 'ring-authority/nodes', 'ring-role/operator'];
@@ -216,20 +216,25 @@ describe('Cassandra node permissions', () => {
     const [key] = resourcesIn(node.stack, 'AWS::KMS::Key');
     const resource = node.inRoles({ 'Fn::GetAtt': [key?.id ?? '', 'Arn'] });
     const grants = (context: Record<string, string>) =>
-      mayDo(node.role, { action: 'kms:CreateGrant', resource, context });
+      isAllowed(node.role, { action: 'kms:CreateGrant', resource, context });
     const throughEc2 = { 'kms:ViaService': `ec2.${region}.amazonaws.com` };
     expect(grants({ ...throughEc2, 'kms:GrantIsForAWSResource': 'true' })).toBe(true);
     expect(grants(throughEc2)).toBe(false);
     expect(grants({ 'kms:GrantIsForAWSResource': 'true' })).toBe(false);
-    expect(mayDo(node.role, { action: 'kms:Decrypt', resource, context: throughEc2 })).toBe(false);
+    expect(isAllowed(node.role, { action: 'kms:Decrypt', resource, context: throughEc2 })).toBe(false);
   });
 });
 
 describe('retention', () => {
-  const KEPT = ['AWS::EC2::Volume', 'AWS::EC2::NetworkInterface', 'AWS::KMS::Key', 'AWS::Backup::BackupVault'];
+  const STATEFUL_TYPES = [
+    'AWS::EC2::Volume',
+    'AWS::EC2::NetworkInterface',
+    'AWS::KMS::Key',
+    'AWS::Backup::BackupVault',
+  ];
   const policies = (environment: typeof PROD) =>
     REGIONS.filter((one) => one.environment === environment).flatMap(({ stack }) =>
-      KEPT.flatMap((type) => resourcesIn(stack, type)).map(({ DeletionPolicy }) => DeletionPolicy),
+      STATEFUL_TYPES.flatMap((type) => resourcesIn(stack, type)).map(({ DeletionPolicy }) => DeletionPolicy),
     );
 
   test('prod retains 7 volumes, 7 interfaces, 3 keys and 2 vaults on stack deletion', () => {

@@ -7,7 +7,7 @@ import type { AssembledStack } from '../../operator/assembly.ts';
 import { resourcesIn } from '../support/construct-stack.ts';
 import { sharedTopology, stackNamed } from '../topology/support/assembly.ts';
 import { rulesOf } from '../topology/support/rules-of.ts';
-import { mayDo } from './may-do.ts';
+import { isAllowed } from './may-do.ts';
 
 const prod = sharedTopology('prod');
 const loadtest = sharedTopology('loadtest');
@@ -19,8 +19,8 @@ const LOADTEST_DATA = ['us-east-1', 'us-west-2'].map((region) =>
 );
 
 /** Returns a security group's rules in one direction. */
-const rules = (way: 'in' | 'out', { name }: AssembledStack, bearer: string) =>
-  rulesOf(name.startsWith('prod-') ? prod : loadtest, name, bearer).filter((rule) => rule.startsWith(way));
+const rules = (direction: 'in' | 'out', { name }: AssembledStack, groupName: string) =>
+  rulesOf(name.startsWith('prod-') ? prod : loadtest, name, groupName).filter((rule) => rule.startsWith(direction));
 
 describe('inbound traffic to Cassandra nodes', () => {
   test('is allowed from other nodes on port 7000, and from services and the load balancer on 9042', () =>
@@ -225,28 +225,28 @@ describe('backups', () => {
     if (role === undefined) throw new Error('no role takes snapshots');
     const volume = 'arn:aws:ec2:us-east-1:333333333333:volume/vol-1';
     const snapshot = (tag: string) =>
-      mayDo(role, {
+      isAllowed(role, {
         action: 'ec2:CreateSnapshot',
         resource: volume,
         context: { 'aws:ResourceTag/picl-idp:backup': tag },
       });
     expect([snapshot('prod/ring'), snapshot('loadtest/ring')]).toEqual([true, false]);
     const copy = (vault: string) =>
-      mayDo(role, {
+      isAllowed(role, {
         action: 'backup:CopyIntoBackupVault',
         resource: `arn:aws:backup:us-west-2:333333333333:backup-vault:${vault}`,
       });
     expect([copy('prod-ring'), copy('another')]).toEqual([true, false]);
     const encrypt = (alias: string) =>
-      mayDo(role, {
+      isAllowed(role, {
         action: 'kms:ReEncryptTo',
         resource: 'arn:aws:kms:us-west-2:333333333333:key/1',
         context: { 'kms:ViaService': 'ec2.us-west-2.amazonaws.com', 'kms:ResourceAliases': alias },
       });
     expect([encrypt('alias/picl-idp/prod/ring'), encrypt('alias/another')]).toEqual([true, false]);
-    expect(mayDo(role, { action: 'backup:DeleteRecoveryPoint', resource: 'arn:aws:ec2:us-east-1::snapshot/1' })).toBe(
-      false,
-    );
+    expect(
+      isAllowed(role, { action: 'backup:DeleteRecoveryPoint', resource: 'arn:aws:ec2:us-east-1::snapshot/1' }),
+    ).toBe(false);
   });
 
   test('are disabled for the witness and for loadtest', () => {

@@ -21,7 +21,7 @@ const dataRegions = ({ stacks }: Topology) =>
     .filter(({ layer }) => layer === 'data')
     .map(({ region }) => region)
     .sort();
-const told = ({ machines }: Topology) =>
+const nodeSettings = ({ machines }: Topology) =>
   machines.filter(({ role }) => role === 'ring-node').map(({ userData }) => userData.files['ring-node']);
 
 test('no data stack is created in a third region', () => {
@@ -30,16 +30,18 @@ test('no data stack is created in a third region', () => {
 });
 
 test('Cassandra nodes have the same settings with and without a witness', () => {
-  expect(told(without)).toHaveLength(6);
-  expect(told(without)).toEqual(told(withWitness).filter((one) => one?.['RING_NODE_NAME'] !== 'ring-7'));
+  expect(nodeSettings(without)).toHaveLength(6);
+  expect(nodeSettings(without)).toEqual(
+    nodeSettings(withWitness).filter((one) => one?.['RING_NODE_NAME'] !== 'ring-7'),
+  );
 });
 
 test('no security group rule refers to the witness region', () => {
-  const ofWitness = ({ groups }: Topology) =>
+  const stacksWithWitnessRules = ({ groups }: Topology) =>
     groups
       .flatMap(({ rules }) => rules)
       .filter(({ peer }) => 'cidr' in peer && peer.cidr.startsWith('10.22.'))
       .map(({ stack }) => stack.name);
-  expect(ofWitness(withWitness)).toContain('prod-us-east-1-data');
-  expect(ofWitness(without)).toEqual([]);
+  expect(stacksWithWitnessRules(withWitness)).toContain('prod-us-east-1-data');
+  expect(stacksWithWitnessRules(without)).toEqual([]);
 });

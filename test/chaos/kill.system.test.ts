@@ -6,18 +6,18 @@ import { createRandom, type Random } from '../../tools/prove/workload/random.ts'
 import { startBox, type TestBox } from '../support/box.ts';
 import { SEED } from '../support/seed.ts';
 import { until } from '../support/until.ts';
-import { startPeople } from './people.ts';
+import { startWorkload } from './people.ts';
 
 const KILLS = 20;
 /** Every nth kill targets the box process itself, which the test then restarts. */
 const BOX_KILLED_EVERY = 10;
 const BETWEEN_KILLS_MS_MIN = 200;
 const BETWEEN_KILLS_MS_MAX = 1400;
-const HEAL_MS_MAX = 120_000;
+const RECOVERY_TIMEOUT_MS = 120_000;
 const RENAMERS = 6;
 /** The test waits for this many acknowledged requests per kill, however long they take. */
 const ACKNOWLEDGED_PER_KILL_MIN = 10;
-const TEST_MS_MAX = 600_000;
+const TEST_TIMEOUT_MS = 600_000;
 
 test(
   `no acknowledged write is lost after ${KILLS} random process kills`,
@@ -25,7 +25,7 @@ test(
     let box = await startBox();
     const { accountsUrl, dataFolder } = box;
     const { port } = new URL(accountsUrl);
-    const people = await startPeople(accountsUrl, { renamers: RENAMERS });
+    const workload = await startWorkload(accountsUrl, { renamers: RENAMERS });
     const random = createRandom(SEED);
     const killed: Record<string, number> = {};
     try {
@@ -41,23 +41,23 @@ test(
         }
       }
       const healedFrom = Date.now();
-      await healed({ url: accountsUrl, acknowledgedAfter: healedFrom, people });
-      const hasEnough = () => people.acknowledged() > ACKNOWLEDGED_PER_KILL_MIN * KILLS && people.hasEachKind();
-      await until('enough acknowledged requests', hasEnough, { msMax: HEAL_MS_MAX });
-      await people.stop();
-      expect(people.wrongs).toEqual([]);
+      await waitForRecovery({ url: accountsUrl, acknowledgedAfter: healedFrom, people: workload });
+      const hasEnough = () => workload.acknowledged() > ACKNOWLEDGED_PER_KILL_MIN * KILLS && workload.hasEachKind();
+      await until('enough acknowledged requests', hasEnough, { msMax: RECOVERY_TIMEOUT_MS });
+      await workload.stop();
+      expect(workload.unexpectedErrors).toEqual([]);
       // Check that every kind of process was killed at least once.
       expect(Object.keys(killed).sort()).toEqual(
         ['box', 'dbwriter', 'keysigner', 'mail-sink', 'stretcher', 'syncstorage', 'tokenserver', 'webhead'].sort(),
       );
-      await people.verify(accountsUrl);
+      await workload.verify(accountsUrl);
       expect(await box.stop()).toBe(0);
     } finally {
-      await people.stop();
+      await workload.stop();
       await box.stop();
     }
   },
-  TEST_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 /** Kills a child process of the kind that has been killed least often. @returns its program name */
@@ -80,22 +80,22 @@ async function killOne(box: TestBox, killed: Readonly<Record<string, number>>, r
   }
 }
 
-async function healed({
+async function waitForRecovery({
   url,
   acknowledgedAfter,
-  people,
+  people: workload,
 }: {
   url: string;
   acknowledgedAfter: number;
   people: { lastAcknowledgedAt(): number };
 }): Promise<void> {
-  const deadline = Date.now() + HEAL_MS_MAX;
+  const deadline = Date.now() + RECOVERY_TIMEOUT_MS;
   for (;;) {
     const status = await fetch(`${url}/__heartbeat__`).then(
       (response) => response.status,
       () => 0,
     );
-    if (status === 200 && people.lastAcknowledgedAt() > acknowledgedAfter) return;
+    if (status === 200 && workload.lastAcknowledgedAt() > acknowledgedAfter) return;
     if (Date.now() > deadline) throw new Error(`the box did not recover: the heartbeat responded with ${status}`);
     await wait(100);
   }

@@ -16,7 +16,7 @@ const UNAVAILABLE = { errno: 201, statusCode: 503, extras: { retryAfter: expect.
 let box: TestBox;
 let client: ReturnType<typeof createAccountsClient>;
 /** A client with the default retries, like a real one. */
-let patient: typeof client;
+let retryingClient: typeof client;
 let email: string;
 let sessionToken: string;
 let deviceId: string;
@@ -25,9 +25,9 @@ beforeAll(async () => {
   client = createAccountsClient({ url: box.accountsUrl, retriesMax: 0 });
   email = `${randomBytes(6).toString('hex')}@example.org`;
   // On a busy host, the first password hash may time out in the queue.
-  patient = createAccountsClient({ url: box.accountsUrl });
-  ({ sessionToken } = await patient.createAccount({ email, password: PASSWORD, preVerified: true }));
-  deviceId = (await patient.putDevice(sessionToken, { name: 'device', type: 'desktop' })).id;
+  retryingClient = createAccountsClient({ url: box.accountsUrl });
+  ({ sessionToken } = await retryingClient.createAccount({ email, password: PASSWORD, preVerified: true }));
+  deviceId = (await retryingClient.putDevice(sessionToken, { name: 'device', type: 'desktop' })).id;
 }, START_MS);
 afterAll(async () => {
   await box?.stop();
@@ -45,14 +45,14 @@ describe.each(['gone', 'hanging'] as const)('while the dbwriter is %s', (way) =>
   test(
     'reads and signing succeed, writes and logins fail, and the service recovers',
     async () => {
-      await without(box, { role: 'dbwriter', way }, async () => {
-        await soon(() => client.emailStatus(sessionToken));
-        await soon(() => client.devices(sessionToken));
-        await soon(sign);
+      await withOutage(box, { role: 'dbwriter', way }, async () => {
+        await eventually(() => client.emailStatus(sessionToken));
+        await eventually(() => client.devices(sessionToken));
+        await eventually(sign);
         await expect(write()).rejects.toMatchObject(UNAVAILABLE);
         await expect(login()).rejects.toMatchObject(UNAVAILABLE);
       });
-      await soon(write);
+      await eventually(write);
     },
     START_MS,
   );
@@ -62,12 +62,12 @@ describe.each(['gone', 'hanging'] as const)('while the keysigner is %s', (way) =
   test(
     'reads and writes succeed, signing fails, and the service recovers',
     async () => {
-      await without(box, { role: 'keysigner', way }, async () => {
-        await soon(() => client.emailStatus(sessionToken));
-        await soon(write);
+      await withOutage(box, { role: 'keysigner', way }, async () => {
+        await eventually(() => client.emailStatus(sessionToken));
+        await eventually(write);
         await expect(sign()).rejects.toMatchObject(UNAVAILABLE);
       });
-      await soon(sign);
+      await eventually(sign);
     },
     START_MS,
   );
@@ -77,13 +77,13 @@ describe.each(['gone', 'hanging'] as const)('while the stretcher is %s', (way) =
   test(
     'requests without a password succeed',
     async () => {
-      await without(box, { role: 'stretcher', way }, async () => {
-        await soon(() => client.emailStatus(sessionToken));
-        await soon(write);
-        await soon(sign);
+      await withOutage(box, { role: 'stretcher', way }, async () => {
+        await eventually(() => client.emailStatus(sessionToken));
+        await eventually(write);
+        await eventually(sign);
         if (way === 'gone') await expect(login()).rejects.toMatchObject(UNAVAILABLE);
       });
-      await soon(login);
+      await eventually(login);
     },
     START_MS,
   );
@@ -94,15 +94,15 @@ describe.each(['gone', 'hanging'] as const)('while the mail server is %s', (way)
     'sign-up, email requests and password changes still succeed',
     async () => {
       const other = `${randomBytes(6).toString('hex')}@example.org`;
-      await without(box, { role: 'mail-sink', way }, async () => {
-        const created = await patient.createAccount({ email: other, password: PASSWORD });
-        await soon(() => client.resendVerifyCode(created.sessionToken));
-        await soon(() => client.sendForgotCode(email));
-        await patient.changePassword({ email, oldPassword: PASSWORD, newPassword: `${PASSWORD} 2` });
+      await withOutage(box, { role: 'mail-sink', way }, async () => {
+        const created = await retryingClient.createAccount({ email: other, password: PASSWORD });
+        await eventually(() => client.resendVerifyCode(created.sessionToken));
+        await eventually(() => client.sendForgotCode(email));
+        await retryingClient.changePassword({ email, oldPassword: PASSWORD, newPassword: `${PASSWORD} 2` });
       });
-      const opened = await patient.login({ email, password: `${PASSWORD} 2` });
-      await patient.changePassword({ email, oldPassword: `${PASSWORD} 2`, newPassword: PASSWORD });
-      sessionToken = (await patient.login({ email, password: PASSWORD })).sessionToken;
+      const opened = await retryingClient.login({ email, password: `${PASSWORD} 2` });
+      await retryingClient.changePassword({ email, oldPassword: `${PASSWORD} 2`, newPassword: PASSWORD });
+      sessionToken = (await retryingClient.login({ email, password: PASSWORD })).sessionToken;
       expect(opened.verified).toBe(true);
     },
     START_MS,
@@ -110,7 +110,7 @@ describe.each(['gone', 'hanging'] as const)('while the mail server is %s', (way)
 });
 
 /** Runs `work` while a role is killed or suspended. */
-async function without(
+async function withOutage(
   { processes }: TestBox,
   { role, way }: { role: string; way: 'gone' | 'hanging' },
   work: () => Promise<void>,
@@ -151,7 +151,7 @@ async function without(
 }
 
 /** Repeats a request until it is served: a loaded host may respond 503, and a role that was killed often restarts after up to 10 s. */
-async function soon(work: () => Promise<unknown>): Promise<void> {
+async function eventually(work: () => Promise<unknown>): Promise<void> {
   const deadline = Date.now() + 60_000;
   for (;;) {
     try {

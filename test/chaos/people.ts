@@ -12,14 +12,14 @@ const AFTER_FAILURE_MS = 150;
 const BETWEEN_REQUESTS_MS = 10;
 /** Both client and server hash passwords, so a higher rate would starve other requests of CPU. */
 const BETWEEN_PASSWORDS_MS = 300;
-const REQUEST_MS_MAX = 10_000;
+const REQUEST_TIMEOUT_MS = 10_000;
 /** Timeout for the setup and verification requests, which must succeed. */
-const PATIENT_MS_MAX = 90_000;
+const SETUP_TIMEOUT_MS = 90_000;
 
 /** Sends a request. The outcome of an unavailable or interrupted request is unknown. Any other error is a bug. */
-type Ask = <Answer>(request: () => Promise<Answer>) => Promise<{ answer: Answer } | undefined>;
+type Send = <Result>(request: () => Promise<Result>) => Promise<{ answer: Result } | undefined>;
 
-interface People {
+interface Workload {
   /** The number of acknowledged requests so far. */
   acknowledged(): number;
   /** Whether at least one sign-up and one sign-out were acknowledged. */
@@ -27,7 +27,7 @@ interface People {
   /** The time of the last acknowledgment, in ms since the epoch. */
   lastAcknowledgedAt(): number;
   /** API errors that a killed process does not explain. */
-  readonly wrongs: string[];
+  readonly unexpectedErrors: string[];
   stop(): Promise<void>;
   /** Reads back every acknowledged write. @throws if any is missing */
   verify(url: string): Promise<void>;
@@ -41,14 +41,14 @@ interface Renamer {
 }
 
 /** Starts users who repeatedly rename a device, sign up, or sign in and out. */
-export async function startPeople(url: string, { renamers }: { renamers: number }): Promise<People> {
+export async function startWorkload(url: string, { renamers }: { renamers: number }): Promise<Workload> {
   const client = clientOf(url);
-  const wrongs: string[] = [];
+  const unexpectedErrors: string[] = [];
   let acknowledged = 0;
   let lastAcknowledgedAt = Date.now();
   let stopped = false;
 
-  const ask: Ask = async (request) => {
+  const send: Send = async (request) => {
     try {
       const answer = await request();
       acknowledged += 1;
@@ -56,61 +56,62 @@ export async function startPeople(url: string, { renamers }: { renamers: number 
       await wait(BETWEEN_REQUESTS_MS);
       return { answer };
     } catch (error) {
-      if (error instanceof AccountsError && error.errno !== 201) wrongs.push(`${error.errno} ${error.message}`);
+      if (error instanceof AccountsError && error.errno !== 201)
+        unexpectedErrors.push(`${error.errno} ${error.message}`);
       await wait(AFTER_FAILURE_MS);
       return undefined;
     }
   };
 
   // One at a time: on a loaded host, the stretcher rejects password hashes that wait too long.
-  const people: Renamer[] = [];
-  while (people.length < renamers) people.push(await makeRenamer(url));
+  const users: Renamer[] = [];
+  while (users.length < renamers) users.push(await makeRenamer(url));
   const signedUp: { email: string; uid: string; sessionToken: string }[] = [];
-  const ended: string[] = [];
+  const revoked: string[] = [];
 
-  const rename = async (person: Renamer) => {
+  const rename = async (user: Renamer) => {
     while (!stopped) {
-      person.attempted += 1;
-      const { sessionToken, deviceId, attempted } = person;
-      const done = await ask(() => client.putDevice(sessionToken, { id: deviceId, name: `name ${attempted}` }));
-      if (done !== undefined) person.acknowledged = attempted;
+      user.attempted += 1;
+      const { sessionToken, deviceId, attempted } = user;
+      const done = await send(() => client.putDevice(sessionToken, { id: deviceId, name: `name ${attempted}` }));
+      if (done !== undefined) user.acknowledged = attempted;
     }
   };
   const signUp = async () => {
     while (!stopped) {
       const email = `${randomBytes(8).toString('hex')}@example.org`;
-      const created = await ask(() => client.createAccount({ email, password: PASSWORD, preVerified: true }));
+      const created = await send(() => client.createAccount({ email, password: PASSWORD, preVerified: true }));
       if (created !== undefined) signedUp.push({ email, ...created.answer });
       await wait(BETWEEN_PASSWORDS_MS);
     }
   };
-  const commuter = `${randomBytes(8).toString('hex')}@example.org`;
-  await patientClientOf(url).createAccount({ email: commuter, password: PASSWORD, preVerified: true });
-  const comeAndGo = async () => {
+  const returningUser = `${randomBytes(8).toString('hex')}@example.org`;
+  await retryingClientOf(url).createAccount({ email: returningUser, password: PASSWORD, preVerified: true });
+  const signInAndOut = async () => {
     while (!stopped) {
-      const opened = await ask(() => client.login({ email: commuter, password: PASSWORD }));
+      const opened = await send(() => client.login({ email: returningUser, password: PASSWORD }));
       if (opened === undefined) continue;
       const { sessionToken } = opened.answer;
-      const closed = await ask(() => client.destroySession(sessionToken));
-      if (closed !== undefined) ended.push(sessionToken);
+      const closed = await send(() => client.destroySession(sessionToken));
+      if (closed !== undefined) revoked.push(sessionToken);
       await wait(BETWEEN_PASSWORDS_MS);
     }
   };
-  const running = Promise.all([...people.map(rename), signUp(), comeAndGo()]);
+  const running = Promise.all([...users.map(rename), signUp(), signInAndOut()]);
 
   return {
     acknowledged: () => acknowledged,
-    hasEachKind: () => signedUp.length > 0 && ended.length > 0,
+    hasEachKind: () => signedUp.length > 0 && revoked.length > 0,
     lastAcknowledgedAt: () => lastAcknowledgedAt,
-    wrongs,
+    unexpectedErrors,
     stop: async () => {
       stopped = true;
       await running;
     },
     verify: async (where) => {
-      const reader = patientClientOf(where);
-      expect(signedUp.length * ended.length).toBeGreaterThan(0);
-      for (const { sessionToken, acknowledged: least, attempted } of people) {
+      const reader = retryingClientOf(where);
+      expect(signedUp.length * revoked.length).toBeGreaterThan(0);
+      for (const { sessionToken, acknowledged: least, attempted } of users) {
         const [device] = await reader.devices(sessionToken);
         const number = Number(device?.name.split(' ')[1]);
         expect(number).toBeGreaterThanOrEqual(least);
@@ -120,25 +121,25 @@ export async function startPeople(url: string, { renamers }: { renamers: number 
         expect(await reader.emailStatus(sessionToken)).toMatchObject({ email, verified: true });
         expect(await reader.accountStatus(uid)).toEqual({ exists: true });
       }
-      for (const sessionToken of ended)
+      for (const sessionToken of revoked)
         await expect(reader.emailStatus(sessionToken)).rejects.toMatchObject({ errno: 110 });
     },
   };
 }
 
 async function makeRenamer(url: string): Promise<Renamer> {
-  const client = patientClientOf(url);
+  const client = retryingClientOf(url);
   const email = `${randomBytes(8).toString('hex')}@example.org`;
   const { sessionToken } = await client.createAccount({ email, password: PASSWORD, preVerified: true });
   const { id } = await client.putDevice(sessionToken, { name: 'name 0', type: 'desktop' });
   return { sessionToken, deviceId: id, acknowledged: 0, attempted: 0 };
 }
 
-function patientClientOf(url: string) {
-  return createAccountsClient({ url, timeoutMs: PATIENT_MS_MAX });
+function retryingClientOf(url: string) {
+  return createAccountsClient({ url, timeoutMs: SETUP_TIMEOUT_MS });
 }
 
 /** Creates a client without retries, so that each counted request is sent exactly once. */
 function clientOf(url: string) {
-  return createAccountsClient({ url, retriesMax: 0, timeoutMs: REQUEST_MS_MAX });
+  return createAccountsClient({ url, retriesMax: 0, timeoutMs: REQUEST_TIMEOUT_MS });
 }

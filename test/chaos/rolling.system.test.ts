@@ -10,19 +10,19 @@ import { Agent, fetch as fetchWithAgent } from 'undici';
 import { createAccountsClient } from '../../app/client/client.ts';
 import { startBox, type TestBox } from '../support/box.ts';
 
-const TEST_MS_MAX = 240_000;
-const REPLACED_MS_MAX = 90_000;
+const TEST_TIMEOUT_MS = 240_000;
+const REPLACE_TIMEOUT_MS = 90_000;
 const PASSWORD = 'a password that rolls';
-const ANSWERED_MIN = 1000;
+const MIN_REQUESTS = 1000;
 const CLIENTS = 8;
 
 let box: TestBox;
 beforeAll(async () => {
   box = await startBox({ isInMemory: true });
-}, TEST_MS_MAX);
+}, TEST_TIMEOUT_MS);
 afterAll(async () => {
   await box?.stop();
-}, TEST_MS_MAX);
+}, TEST_TIMEOUT_MS);
 
 test(
   'a rolling restart on SIGHUP fails no requests on keep-alive connections',
@@ -33,7 +33,7 @@ test(
       await replaced(box, { old: workers, count: workers.length });
     });
   },
-  TEST_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -47,11 +47,11 @@ test(
       }
     });
   },
-  TEST_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 /** Sends reads and writes continuously while the action runs. @throws if any request fails */
-async function underLoad({ accountsUrl }: TestBox, happening: () => Promise<void>): Promise<void> {
+async function underLoad({ accountsUrl }: TestBox, action: () => Promise<void>): Promise<void> {
   const agent = new Agent({ connections: CLIENTS, pipelining: 1 });
   const fetch = ((url: string, init: object) =>
     fetchWithAgent(url, { ...init, dispatcher: agent })) as unknown as typeof globalThis.fetch;
@@ -59,27 +59,27 @@ async function underLoad({ accountsUrl }: TestBox, happening: () => Promise<void
   const email = `${randomBytes(6).toString('hex')}@example.org`;
   const { sessionToken } = await client.createAccount({ email, password: PASSWORD, preVerified: true });
   const { id } = await client.putDevice(sessionToken, { name: 'name', type: 'desktop' });
-  let asking = true;
-  let answered = 0;
-  const people = Array.from({ length: CLIENTS }, async (_, person) => {
-    while (asking) {
-      if (person === 0) await client.putDevice(sessionToken, { id, name: `name ${answered}` });
-      else if (person === 1) await client.login({ email, password: PASSWORD });
+  let running = true;
+  let completed = 0;
+  const users = Array.from({ length: CLIENTS }, async (_, user) => {
+    while (running) {
+      if (user === 0) await client.putDevice(sessionToken, { id, name: `name ${completed}` });
+      else if (user === 1) await client.login({ email, password: PASSWORD });
       else await client.emailStatus(sessionToken);
-      answered += 1;
+      completed += 1;
     }
   });
-  const all = Promise.all(people);
-  await Promise.race([all, happening()]);
+  const all = Promise.all(users);
+  await Promise.race([all, action()]);
   await wait(500);
   // On a slow host, wait longer for the minimum request count, up to the test timeout.
   const enough = async () => {
-    while (asking && answered <= ANSWERED_MIN) await wait(50);
+    while (running && completed <= MIN_REQUESTS) await wait(50);
   };
   await Promise.race([all, enough()]);
-  asking = false;
+  running = false;
   await all;
-  expect(answered).toBeGreaterThan(ANSWERED_MIN);
+  expect(completed).toBeGreaterThan(MIN_REQUESTS);
   await agent.close();
 }
 
@@ -100,7 +100,7 @@ async function parentOf(pid: number): Promise<number | undefined> {
 
 /** Waits until the old workers have been replaced by listening ones. */
 async function replaced(where: TestBox, { old, count }: { old: readonly number[]; count: number }): Promise<void> {
-  const deadline = Date.now() + REPLACED_MS_MAX;
+  const deadline = Date.now() + REPLACE_TIMEOUT_MS;
   for (;;) {
     const { workers } = await webheads(where);
     const isServing = (pid: number) => where.logs().includes(`"worker":${pid},"msg":"a worker is listening"`);

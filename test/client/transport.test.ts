@@ -14,7 +14,7 @@ const address = () => `${randomBytes(6).toString('hex')}@example.org`;
 
 let accounts: AccountsService;
 /** The paths requested in the current test. */
-let asked: string[] = [];
+let requestedPaths: string[] = [];
 let waits: number[] = [];
 
 beforeAll(async () => {
@@ -22,7 +22,7 @@ beforeAll(async () => {
 });
 afterAll(() => accounts.close());
 afterEach(() => {
-  asked = [];
+  requestedPaths = [];
   waits = [];
 });
 
@@ -32,7 +32,7 @@ const clientOf = (options: Partial<AccountsClientOptions> = {}) =>
     url: PUBLIC_URL,
     fetch: async (input, init) => {
       const { pathname, search } = new URL(String(input));
-      asked.push(pathname);
+      requestedPaths.push(pathname);
       const { statusCode, body } = await accounts.app.inject({
         method: init?.method === 'POST' ? 'POST' : 'GET',
         url: pathname + search,
@@ -76,25 +76,25 @@ describe('a client whose clock is wrong', () => {
     'by %i ms adopts the server time, retries once and keeps the offset',
     async (wrongMs) => {
       const { sessionToken, email } = await signUp();
-      asked = [];
+      requestedPaths = [];
       const client = clientOf({ now: () => accounts.fixture.clock.now + wrongMs });
       expect(await client.emailStatus(sessionToken)).toMatchObject({ email, verified: true });
-      expect(asked).toEqual(['/v1/recovery_email/status', '/v1/recovery_email/status']);
+      expect(requestedPaths).toEqual(['/v1/recovery_email/status', '/v1/recovery_email/status']);
       await client.sessionStatus(sessionToken);
-      expect(asked).toHaveLength(3);
+      expect(requestedPaths).toHaveLength(3);
     },
   );
 
   test('and keeps jumping fails after one retry', async () => {
     const { sessionToken } = await signUp();
-    asked = [];
-    let looks = 0;
+    requestedPaths = [];
+    let clockReads = 0;
     const now = () => {
-      looks += 1;
-      return accounts.fixture.clock.now + looks * 3_600_000;
+      clockReads += 1;
+      return accounts.fixture.clock.now + clockReads * 3_600_000;
     };
     await expect(clientOf({ now }).emailStatus(sessionToken)).rejects.toMatchObject({ errno: 111 });
-    expect(asked).toHaveLength(2);
+    expect(requestedPaths).toHaveLength(2);
   });
 });
 
@@ -108,26 +108,26 @@ describe('a throttled client', () => {
 
   test('stops after the maximum number of retries', async () => {
     const { email } = await signUp();
-    asked = [];
+    requestedPaths = [];
     makeStretcherBusy(3);
     const login = clientOf({ retriesMax: 2 }).login({ email, password: PASSWORD });
     await expect(login).rejects.toMatchObject({ errno: 201, statusCode: 503, extras: { retryAfter: 5 } });
-    expect(asked).toHaveLength(3);
+    expect(requestedPaths).toHaveLength(3);
   });
 
   test('does not retry account creation, which may have succeeded', async () => {
     makeStretcherBusy(1);
     const created = clientOf().createAccount({ email: address(), password: PASSWORD });
     await expect(created).rejects.toMatchObject({ errno: 201 });
-    expect(asked).toEqual(['/v1/account/create']);
+    expect(requestedPaths).toEqual(['/v1/account/create']);
     expect(waits).toEqual([]);
   });
 
   test('fails immediately if the requested delay is 15 minutes', async () => {
     const client = clientOf();
-    const ask = () => client.accountExists(address());
-    for (let times = 0; times < 5; times += 1) expect(await ask()).toBe(false);
-    await expect(ask()).rejects.toMatchObject({ errno: 114, statusCode: 429, extras: { retryAfter: 900 } });
+    const send = () => client.accountExists(address());
+    for (let times = 0; times < 5; times += 1) expect(await send()).toBe(false);
+    await expect(send()).rejects.toMatchObject({ errno: 114, statusCode: 429, extras: { retryAfter: 900 } });
     expect(waits).toEqual([]);
   });
 
@@ -149,9 +149,9 @@ describe('an API error', () => {
 
   test('for incorrect email case triggers a retry with the stored spelling', async () => {
     const { email, uid } = await signUp();
-    asked = [];
+    requestedPaths = [];
     expect(await clientOf().login({ email: email.toUpperCase(), password: PASSWORD })).toMatchObject({ uid });
-    expect(asked).toEqual(['/v1/account/login', '/v1/account/login']);
+    expect(requestedPaths).toEqual(['/v1/account/login', '/v1/account/login']);
     await clientOf().destroyAccount({ email: email.toUpperCase(), password: PASSWORD });
     await expect(clientOf().login({ email, password: PASSWORD })).rejects.toMatchObject({ errno: 102 });
   });
@@ -175,7 +175,7 @@ describe('an API error', () => {
 
 describe('NetworkError', () => {
   /** Sends a request to a temporary local server. */
-  const ask = async (listener: RequestListener, options: Partial<AccountsClientOptions> = {}) => {
+  const send = async (listener: RequestListener, options: Partial<AccountsClientOptions> = {}) => {
     const server = createServer(listener);
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     const bound = server.address();
@@ -189,24 +189,24 @@ describe('NetworkError', () => {
   };
 
   test('is thrown for a proxy error page', () =>
-    expect(ask((_request, response) => response.writeHead(502).end('<html>'))).rejects.toThrow(NetworkError));
+    expect(send((_request, response) => response.writeHead(502).end('<html>'))).rejects.toThrow(NetworkError));
 
   test('is thrown for JSON without an errno', () =>
-    expect(ask((_request, response) => response.writeHead(502).end('{"message":"no"}'))).rejects.toThrow(
+    expect(send((_request, response) => response.writeHead(502).end('{"message":"no"}'))).rejects.toThrow(
       'the response had status 502 but no errno',
     ));
 
   test('is thrown for a redirect, which is not followed', () =>
-    expect(ask((_request, response) => response.writeHead(302, { location: '/elsewhere' }).end())).rejects.toThrow(
+    expect(send((_request, response) => response.writeHead(302, { location: '/elsewhere' }).end())).rejects.toThrow(
       NetworkError,
     ));
 
   test('is thrown on timeout', () =>
-    expect(ask(() => undefined, { timeoutMs: 50 })).rejects.toThrow('the service did not respond'));
+    expect(send(() => undefined, { timeoutMs: 50 })).rejects.toThrow('the service did not respond'));
 
   test('is thrown for a truncated response', () =>
     expect(
-      ask((_request, response) => response.writeHead(200, { 'content-length': 100 }).write('{'), { timeoutMs: 50 }),
+      send((_request, response) => response.writeHead(200, { 'content-length': 100 }).write('{'), { timeoutMs: 50 }),
     ).rejects.toThrow(NetworkError));
 
   test('is thrown if the connection is refused', () =>

@@ -19,7 +19,7 @@ const AUDIENCE = 'https://token.example.org';
 const STEP_MS = 60_000;
 
 let box: TestBox;
-const told: string[] = [PASSWORD, NEW_PASSWORD];
+const secrets: string[] = [PASSWORD, NEW_PASSWORD];
 beforeAll(async () => {
   box = await startBox();
 }, 90_000);
@@ -32,7 +32,7 @@ const address = () => `Own.${randomBytes(6).toString('hex')}@restmail.test`;
 const mailOf = async (email: string, count: number) => {
   const mail = await lastMailOf(box.mailUrl, email, count);
   const code = mail.headers['x-verify-code'] ?? mail.headers['x-recovery-code'] ?? mail.headers['x-unlock-code'] ?? '';
-  if (code !== '') told.push(code);
+  if (code !== '') secrets.push(code);
   return { code, headers: mail.headers, html: mail.html };
 };
 const signUp = async () => {
@@ -274,5 +274,5 @@ describe('a certificate, checked by the verifier that relying services use,', ()
 
 test('no secrets from these tests appear in the logs', () => {
   expect(box.logs()).toContain('/v1/account/login');
-  expect(leakedSecrets(box.logs(), told)).toEqual([]);
+  expect(leakedSecrets(box.logs(), secrets)).toEqual([]);
 });

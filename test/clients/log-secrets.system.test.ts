@@ -33,18 +33,18 @@ const post = (path: string, body: string, headers: Record<string, string> = {}) 
   fetch(box.accountsUrl + path, { method: 'POST', body, headers: { 'content-type': 'application/json', ...headers } });
 
 /** Suspends a service's processes while a request runs. */
-const holding = async (role: string, ask: () => Promise<unknown>): Promise<void> => {
+const whileSuspended = async (role: string, send: () => Promise<unknown>): Promise<void> => {
   const found = (await box.processes()).filter(({ command }) => command.includes(`/${role}.js`));
   expect(found.length).toBeGreaterThan(0);
   for (const { pid } of found) process.kill(pid, 'SIGSTOP');
   try {
-    await ask();
+    await send();
   } finally {
     for (const { pid } of found) process.kill(pid, 'SIGCONT');
   }
 };
-const without = (role: string, ask: () => Promise<unknown>): Promise<void> =>
-  holding(role, () => expect(ask()).rejects.toMatchObject({ errno: 201 }));
+const expectUnavailableWithout = (role: string, send: () => Promise<unknown>): Promise<void> =>
+  whileSuspended(role, () => expect(send()).rejects.toMatchObject({ errno: 201 }));
 
 test(
   'malformed requests and outages are logged without secrets',
@@ -75,14 +75,18 @@ test(
     await sendRaw(`GET /v1/${email} HTTP/9.9\r\nAuthorization: ${sessionToken}\r\n\r\n`);
 
     // The email is queued, so the request succeeds without the mail server.
-    await holding('mail-sink', () => client().sendForgotCode(email));
-    await without('dbwriter', () => client().createAccount({ email: address(), password: PASSWORD }));
-    await without('dbwriter', () => bearerClient().putDevice(sessionToken, { name: 'Laptop', type: 'desktop' }));
-    await without('stretcher', () => client().login({ email, password: PASSWORD }));
+    await whileSuspended('mail-sink', () => client().sendForgotCode(email));
+    await expectUnavailableWithout('dbwriter', () => client().createAccount({ email: address(), password: PASSWORD }));
+    await expectUnavailableWithout('dbwriter', () =>
+      bearerClient().putDevice(sessionToken, { name: 'Laptop', type: 'desktop' }),
+    );
+    await expectUnavailableWithout('stretcher', () => client().login({ email, password: PASSWORD }));
     await client().verifyEmail({ uid, code });
     const publicKey = { algorithm: 'RS' as const, n: '1', e: '3' };
     for (const one of [client(), bearerClient()])
-      await without('keysigner', () => one.signCertificate(sessionToken, { publicKey, durationMs: 1000 }));
+      await expectUnavailableWithout('keysigner', () =>
+        one.signCertificate(sessionToken, { publicKey, durationMs: 1000 }),
+      );
 
     const logs = box.logs();
     expect(logs).toContain('returned 503: a dependency is unavailable');

@@ -23,14 +23,14 @@ function stackWith(options: Partial<BalancerProps>): Stack {
   return stack;
 }
 
-const open = stackWith({});
-const inside = stackWith({ exposure: 'internal', domainNames: ['keysigner.internal.idp.example.org'] });
+const publicStack = stackWith({});
+const internalStack = stackWith({ exposure: 'internal', domainNames: ['keysigner.internal.idp.example.org'] });
 const listeners = (stack: Stack) =>
   resourcesIn(stack, 'AWS::ElasticLoadBalancingV2::Listener').map(({ Properties }) => Properties);
 
 describe('listeners', () => {
   test('a public load balancer redirects HTTP with a 301 and forwards HTTPS', () =>
-    expect(listeners(open)).toMatchObject([
+    expect(listeners(publicStack)).toMatchObject([
       {
         Port: 80,
         Protocol: 'HTTP',
@@ -42,11 +42,11 @@ describe('listeners', () => {
     ]));
 
   test('an internal load balancer has only an HTTPS listener', () =>
-    expect(listeners(inside).map(({ Port, Protocol }) => [Port, Protocol])).toEqual([[443, 'HTTPS']]));
+    expect(listeners(internalStack).map(({ Port, Protocol }) => [Port, Protocol])).toEqual([[443, 'HTTPS']]));
 
   test.each([
-    ['public', open],
-    ['internal', inside],
+    ['public', publicStack],
+    ['internal', internalStack],
   ] as const)('the %s load balancer requires TLS 1.2 or later', (_, stack) =>
     expect(listeners(stack).find(({ Port }) => Port === 443)?.SslPolicy).toBe(
       'ELBSecurityPolicy-TLS13-1-2-Res-PQ-2025-09',
@@ -54,12 +54,12 @@ describe('listeners', () => {
   );
 
   test('an internal load balancer is not internet-facing', () =>
-    expect(onlyIn(inside, 'AWS::ElasticLoadBalancingV2::LoadBalancer').Properties.Scheme).toBe('internal'));
+    expect(onlyIn(internalStack, 'AWS::ElasticLoadBalancingV2::LoadBalancer').Properties.Scheme).toBe('internal'));
 });
 
 describe('the certificate', () => {
   test('covers all domain names and validates each in the public zone', () =>
-    expect(onlyIn(open, 'AWS::CertificateManager::Certificate').Properties).toMatchObject({
+    expect(onlyIn(publicStack, 'AWS::CertificateManager::Certificate').Properties).toMatchObject({
       DomainName: 'accounts.idp.example.org',
       SubjectAlternativeNames: ['us-east-1.accounts.idp.example.org'],
       ValidationMethod: 'DNS',
@@ -70,7 +70,7 @@ describe('the certificate', () => {
     }));
 
   test('has no alternative names if there is only one domain name', () =>
-    expect(onlyIn(inside, 'AWS::CertificateManager::Certificate').Properties).not.toHaveProperty(
+    expect(onlyIn(internalStack, 'AWS::CertificateManager::Certificate').Properties).not.toHaveProperty(
       'SubjectAlternativeNames',
     ));
 });
@@ -79,7 +79,7 @@ describe.each([
   ['clients', ({ id }: { readonly id: string }) => !id.includes('Heartbeat')],
   ['Route 53 health checks', ({ id }: { readonly id: string }) => id.includes('Heartbeat')],
 ] as const)('the target group for %s', (_, isOfGroup) => {
-  const groups = resourcesIn(open, 'AWS::ElasticLoadBalancingV2::TargetGroup').filter(isOfGroup);
+  const groups = resourcesIn(publicStack, 'AWS::ElasticLoadBalancingV2::TargetGroup').filter(isOfGroup);
   const targets = groups[0]?.Properties ?? {};
 
   test('exists once', () => expect(groups).toHaveLength(1));
@@ -104,7 +104,7 @@ describe.each([
 
 describe('Route 53 health checks', () => {
   test('use a separate target group, so that their failures do not count as client errors', () =>
-    expect(onlyIn(open, 'AWS::ElasticLoadBalancingV2::ListenerRule').Properties).toMatchObject({
+    expect(onlyIn(publicStack, 'AWS::ElasticLoadBalancingV2::ListenerRule').Properties).toMatchObject({
       Conditions: [{ Field: 'path-pattern', PathPatternConfig: { Values: ['/__heartbeat__'] } }],
       Actions: [
         { Type: 'forward', TargetGroupArn: { 'Fn::GetAtt': [expect.stringContaining('Heartbeat'), 'TargetGroupArn'] } },
@@ -112,14 +112,14 @@ describe('Route 53 health checks', () => {
     }));
 
   test('have no listener rule on an internal load balancer', () => {
-    expect(resourcesIn(inside, 'AWS::ElasticLoadBalancingV2::ListenerRule')).toEqual([]);
-    expect(resourcesIn(inside, 'AWS::ElasticLoadBalancingV2::TargetGroup')).toHaveLength(1);
+    expect(resourcesIn(internalStack, 'AWS::ElasticLoadBalancingV2::ListenerRule')).toEqual([]);
+    expect(resourcesIn(internalStack, 'AWS::ElasticLoadBalancingV2::TargetGroup')).toHaveLength(1);
   });
 });
 
 describe('the load balancer', () => {
   const attributes = attributesOf(
-    onlyIn(open, 'AWS::ElasticLoadBalancingV2::LoadBalancer').Properties.LoadBalancerAttributes,
+    onlyIn(publicStack, 'AWS::ElasticLoadBalancingV2::LoadBalancer').Properties.LoadBalancerAttributes,
   );
 
   test('appends the client address to X-Forwarded-For and drops invalid headers', () =>
@@ -132,10 +132,10 @@ describe('the load balancer', () => {
     expect(Object.keys(attributes).filter((key) => key.startsWith('access_logs'))).toEqual([]));
 
   test('has deletion protection only if requested', () => {
-    const free = stackWith({ deletionProtection: false });
+    const unprotected = stackWith({ deletionProtection: false });
     expect(attributes['deletion_protection.enabled']).toBe('true');
     expect(
-      attributesOf(onlyIn(free, 'AWS::ElasticLoadBalancingV2::LoadBalancer').Properties.LoadBalancerAttributes),
+      attributesOf(onlyIn(unprotected, 'AWS::ElasticLoadBalancingV2::LoadBalancer').Properties.LoadBalancerAttributes),
     ).toMatchObject({ 'deletion_protection.enabled': 'false' });
   });
 });

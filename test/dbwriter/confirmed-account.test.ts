@@ -30,12 +30,12 @@ let unreachable: boolean;
 /** Wraps a store so that local reads return the stale row. */
 function lagging(store: AccountStore): AccountStore {
   const steps: Pick<AccountStore, 'sealedAccountByUid' | 'sealedAccountByEmail' | 'confirmedAccount'> = {
-    sealedAccountByUid: async (...asked) => olderByUid ?? store.sealedAccountByUid(...asked),
-    sealedAccountByEmail: async (...asked) => older ?? store.sealedAccountByEmail(...asked),
-    confirmedAccount: (...asked) => {
+    sealedAccountByUid: async (...args) => olderByUid ?? store.sealedAccountByUid(...args),
+    sealedAccountByEmail: async (...args) => older ?? store.sealedAccountByEmail(...args),
+    confirmedAccount: (...args) => {
       confirmations += 1;
       if (unreachable) return Promise.reject(new StoreUnavailable('cut'));
-      return store.confirmedAccount(...asked);
+      return store.confirmedAccount(...args);
     },
   };
   return Object.assign(Object.create(store), steps);
@@ -137,9 +137,9 @@ test('a password that also fails against the confirmed row is counted once', asy
   for (let count = 1; count <= 3; count += 1) {
     expect((await login('wrong', account)).outcome).toBe('wrong-password');
     expect(confirmations).toBe(count);
-    const asked = { action: 'accountLogin', clientAddress: CONTEXT.clientAddress, email: EMAIL } as const;
+    const args = { action: 'accountLogin', clientAddress: CONTEXT.clientAddress, email: EMAIL } as const;
     // The third failure blocks.
-    expect((await fixture.writer.checkLimit(asked)).outcome).toBe(count < 3 ? 'allowed' : 'blocked');
+    expect((await fixture.writer.checkLimit(args)).outcome).toBe(count < 3 ? 'allowed' : 'blocked');
   }
 });
 
@@ -148,8 +148,8 @@ test('an unconfirmed wrong password is counted but reported as unavailable', asy
   unreachable = true;
   for (let count = 1; count <= 3; count += 1) {
     await expect(login('wrong', account)).rejects.toThrow(StoreUnavailable);
-    const asked = { action: 'accountLogin', clientAddress: CONTEXT.clientAddress, email: EMAIL } as const;
-    expect((await fixture.writer.checkLimit(asked)).outcome).toBe(count < 3 ? 'allowed' : 'blocked');
+    const args = { action: 'accountLogin', clientAddress: CONTEXT.clientAddress, email: EMAIL } as const;
+    expect((await fixture.writer.checkLimit(args)).outcome).toBe(count < 3 ? 'allowed' : 'blocked');
   }
 });
 
@@ -182,17 +182,17 @@ test('can unlock an account that was locked in another region', async () => {
   const { code, sealed } = makeCode(`unlock-code:${account.uid}`, { keyring: TEST_KEYRING, random: randomBytes });
   await fixture.store.lockAccount(account, { lockedAt: fixture.clock.now, sealedUnlockCode: sealed });
   olderByUid = account;
-  const asked = { uid: account.uid, request: CONTEXT };
-  expect((await fixture.writer.unlockAccount({ ...asked, code: '00'.repeat(16) })).outcome).toBe('wrong-code');
-  expect((await fixture.writer.unlockAccount({ ...asked, code })).outcome).toBe('unlocked');
+  const args = { uid: account.uid, request: CONTEXT };
+  expect((await fixture.writer.unlockAccount({ ...args, code: '00'.repeat(16) })).outcome).toBe('wrong-code');
+  expect((await fixture.writer.unlockAccount({ ...args, code })).outcome).toBe('unlocked');
 });
 
 test('a password that matches only the confirmed row is not counted as a failure', async () => {
   const account = await signUp('first');
   older = withOtherVerifier(account);
   for (let count = 0; count < 5; count += 1) expect((await login('first', account)).outcome).toBe('session');
-  const asked = { action: 'accountLogin', clientAddress: CONTEXT.clientAddress, email: EMAIL } as const;
-  expect((await fixture.writer.checkLimit(asked)).outcome).toBe('allowed');
+  const args = { action: 'accountLogin', clientAddress: CONTEXT.clientAddress, email: EMAIL } as const;
+  expect((await fixture.writer.checkLimit(args)).outcome).toBe('allowed');
 });
 
 test('reports a lock or deletion from another region instead of a wrong password', async () => {

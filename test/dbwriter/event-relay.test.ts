@@ -10,8 +10,8 @@ import { createCassandraStore } from '../../app/storage/cassandra/store.ts';
 import type { JournalEntry } from '../../app/storage/journal/entries.ts';
 import type { Store } from '../../app/storage/open.ts';
 import { confirmationsOf, withFastClock } from '../storage/cassandra/ring-store.ts';
-import { simulatedRing } from '../storage/cassandra/simulated-ring.ts';
-import { accountOf, BIRTH, freshRecords, passwordOf } from '../storage/records.ts';
+import { simulatedCassandra } from '../storage/cassandra/simulated-ring.ts';
+import { accountOf, CREATED_AT, freshRecords, passwordOf } from '../storage/records.ts';
 import { openEmbedded, type TemporaryFile, temporaryFile } from '../storage/sql/temporary.ts';
 import { SILENT } from '../support/store-fixture.ts';
 
@@ -30,8 +30,8 @@ afterEach(async () => {
   await temporary.remove();
 });
 
-const ringStore = () => {
-  const client = withFastClock(simulatedRing());
+const simulatedCassandraStore = () => {
+  const client = withFastClock(simulatedCassandra());
   return createCassandraStore({
     client,
     confirmations: confirmationsOf(client),
@@ -44,13 +44,13 @@ const deleteAll = async (store: Store) => {
   for (let number = 0; number < ACCOUNTS; number += 1) {
     const account = accountOf(number);
     await store.createAccount(account, { replacesUid: undefined, events: [] });
-    const events = [{ kind: 'delete', uid: account.uid, at: BIRTH + number, details: {} } as const];
-    await store.deleteAccount(account, { deadAt: BIRTH, onlyUnverified: false, events });
+    const events = [{ kind: 'delete', uid: account.uid, at: CREATED_AT + number, details: {} } as const];
+    await store.deleteAccount(account, { deadAt: CREATED_AT, onlyUnverified: false, events });
   }
 };
-const until = async (isSo: () => boolean | Promise<boolean>) => {
+const until = async (condition: () => boolean | Promise<boolean>) => {
   const end = Date.now() + 60_000;
-  while (!(await isSo())) {
+  while (!(await condition())) {
     if (Date.now() > end) throw new Error('it did not happen within 60 s');
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
@@ -58,11 +58,11 @@ const until = async (isSo: () => boolean | Promise<boolean>) => {
 
 test.each([
   ['an embedded store', () => embedded],
-  ['Cassandra', ringStore],
+  ['Cassandra', simulatedCassandraStore],
 ])('with %s, one relay delivers at a time and another takes over when it dies', async (_name, open) => {
   const store = open();
   await deleteAll(store);
-  const told: string[] = [];
+  const delivered: string[] = [];
   let ahead = 0;
   let hasDied = false;
   const relay = (name: string, dies: boolean) =>
@@ -78,7 +78,7 @@ test.each([
             hasDied = true;
             await new Promise(() => undefined);
           }
-          told.push(`${name} ${uid}`);
+          delivered.push(`${name} ${uid}`);
         }
       },
     });
@@ -86,23 +86,25 @@ test.each([
   await until(() => hasDied);
   const stop = relay('second', false);
   await new Promise((resolve) => setTimeout(resolve, 100));
-  expect(told).toHaveLength(5);
+  expect(delivered).toHaveLength(5);
   ahead = 15_001;
-  await until(() => told.length >= 5 + ACCOUNTS);
+  await until(() => delivered.length >= 5 + ACCOUNTS);
   await stop();
-  expect(new Set(told.filter((one) => one.startsWith('second'))).size).toBe(ACCOUNTS);
+  expect(new Set(delivered.filter((one) => one.startsWith('second'))).size).toBe(ACCOUNTS);
 });
 
 test('with Cassandra, the relay revokes credentials that predate a password change', async () => {
-  const store = ringStore();
+  const store = simulatedCassandraStore();
   const account = accountOf(1);
   const user = { service: 'sync-1.5', email: `${account.uid}@${HOST}` };
   await store.createAccount(account, { replacesUid: undefined, events: [] });
   await store.addNode(user.service, { node: 'https://n.example', capacity: 10 });
-  const claims = { generation: BigInt(BIRTH), keysChangedAt: 1n, clientState: 'aa' };
+  const claims = { generation: BigInt(CREATED_AT), keysChangedAt: 1n, clientState: 'aa' };
   await store.assignUser(user, { seen: undefined, claims });
-  const events = [{ kind: 'reset', uid: account.uid, at: BIRTH, details: { generation: BIRTH + 9 } } as const];
-  await store.setPassword(account, { seenGeneration: BIRTH, password: passwordOf(1, BIRTH + 9), events });
+  const events = [
+    { kind: 'reset', uid: account.uid, at: CREATED_AT, details: { generation: CREATED_AT + 9 } } as const,
+  ];
+  await store.setPassword(account, { seenGeneration: CREATED_AT, password: passwordOf(1, CREATED_AT + 9), events });
   const stop = startEventRelay({
     store,
     deliver: deliverToAssignments(store, HOST),
@@ -110,7 +112,7 @@ test('with Cassandra, the relay revokes credentials that predate a password chan
     log: SILENT,
     everyMs: 10,
   });
-  await until(async () => (await store.findUser(user)).user?.generation === BigInt(BIRTH + 8));
+  await until(async () => (await store.findUser(user)).user?.generation === BigInt(CREATED_AT + 8));
   await stop();
 });
 
@@ -141,14 +143,14 @@ test('publishes events to SNS in the expected format and retries rejected ones',
   await until(() => new Set(messages.map(({ uid }) => uid)).size === ACCOUNTS);
   await stop();
   server.close().closeAllConnections();
-  expect(messages[0]).toEqual({ event: 'delete', uid: accountOf(0).uid, iss: HOST, ts: BIRTH / 1000 });
+  expect(messages[0]).toEqual({ event: 'delete', uid: accountOf(0).uid, iss: HOST, ts: CREATED_AT / 1000 });
 });
 
 test('journals every deletion despite one journal failure and an SNS outage, then writes a heartbeat', async () => {
-  const store = ringStore();
+  const store = simulatedCassandraStore();
   await deleteAll(store);
-  const parts = { store, now: Date.now, log: SILENT, everyMs: 10 };
-  const stopRelay = startEventRelay({ ...parts, deliver: () => Promise.reject(new Error('the topic is unavailable')) });
+  const deps = { store, now: Date.now, log: SILENT, everyMs: 10 };
+  const stopRelay = startEventRelay({ ...deps, deliver: () => Promise.reject(new Error('the topic is unavailable')) });
   const written: JournalEntry[] = [];
   let calls = 0;
   const append = async (entries: readonly JournalEntry[]) => {
@@ -156,9 +158,9 @@ test('journals every deletion despite one journal failure and an SNS outage, the
     if (calls === 2) throw new Error('the journal is unavailable');
     written.push(...entries);
   };
-  const stop = startJournaling({ append }, parts);
+  const stop = startJournaling({ append }, deps);
   await until(() => written.length > ACCOUNTS);
   await Promise.all([stop(), stopRelay()]);
   expect(written.map(({ kind }) => kind)).toEqual([...Array(ACCOUNTS).fill('delete'), 'heartbeat']);
-  expect(written[0]).toEqual({ kind: 'delete', uid: accountOf(0).uid, at: BIRTH });
+  expect(written[0]).toEqual({ kind: 'delete', uid: accountOf(0).uid, at: CREATED_AT });
 });

@@ -52,21 +52,27 @@ describe('store-backed limits', () => {
   const login = { action: 'accountLogin', clientAddress: '192.0.2.1', email: 'Me@example.org' } as const;
   const failure = { clientAddress: '192.0.2.1', email: 'me@example.org' };
 
-  const question = { action: 'passwordForgotSendCode', clientAddress: '192.0.2.1', email: 'me@example.org' } as const;
+  const limitRequest = {
+    action: 'passwordForgotSendCode',
+    clientAddress: '192.0.2.1',
+    email: 'me@example.org',
+  } as const;
 
   test("requests that send no email do not use the recipient's quota", async () => {
-    for (let asked = 0; asked < 101; asked += 1)
-      await limits.check({ ...question, clientAddress: `198.51.100.${asked}` });
-    expect(await limits.check(question)).toEqual({ outcome: 'allowed' });
+    for (let calls = 0; calls < 101; calls += 1)
+      await limits.check({ ...limitRequest, clientAddress: `198.51.100.${calls}` });
+    expect(await limits.check(limitRequest)).toEqual({ outcome: 'allowed' });
   });
 
   test('failed emails are limited even though they hold no allowance', async () => {
     for (let tried = 0; tried <= 100; tried += 1) {
-      expect(await limits.check({ ...question, clientAddress: `198.51.100.${tried}` })).toEqual({ outcome: 'allowed' });
+      expect(await limits.check({ ...limitRequest, clientAddress: `198.51.100.${tried}` })).toEqual({
+        outcome: 'allowed',
+      });
       const place = await limits.takeMailAllowance(MAIL);
       await place?.release({ hasLeft: false });
     }
-    expect(await limits.check(question)).toMatchObject({ outcome: 'blocked', scope: 'email' });
+    expect(await limits.check(limitRequest)).toMatchObject({ outcome: 'blocked', scope: 'email' });
   });
 
   test('three wrong passwords block only that IP and email pair, until a reset', async () => {
@@ -116,10 +122,10 @@ describe('store-backed limits', () => {
 });
 
 test('a check during a store outage causes no unhandled rejection', async () => {
-  let asked = 0;
+  let calls = 0;
   const changeLimit = async () => {
-    asked += 1;
-    await new Promise((resolve) => setTimeout(resolve, asked === 1 ? 20 : 0));
+    calls += 1;
+    await new Promise((resolve) => setTimeout(resolve, calls === 1 ? 20 : 0));
     throw new StoreUnavailable('gone');
   };
   const limits = createLimits({
@@ -129,8 +135,8 @@ test('a check during a store outage causes no unhandled rejection', async () => 
   const unhandled: unknown[] = [];
   const note = (error: unknown) => void unhandled.push(error);
   process.on('unhandledRejection', note);
-  const question = { action: 'accountLogin', clientAddress: '192.0.2.1', email: 'me@example.org' } as const;
-  await expect(limits.check(question)).rejects.toThrow('gone');
+  const limitRequest = { action: 'accountLogin', clientAddress: '192.0.2.1', email: 'me@example.org' } as const;
+  await expect(limits.check(limitRequest)).rejects.toThrow('gone');
   process.off('unhandledRejection', note);
   expect(unhandled).toEqual([]);
 });
@@ -159,12 +165,12 @@ test('allows exactly three emails per 15 minutes, regardless of mail server dela
       const clock = { now: 1_700_000_000_000 };
       const now = () => clock.now;
       const counters = createCounters({ store: memoryLimits(), now, hashKey: Buffer.alloc(32, 1) });
-      const places = createMailAllowances({ counters, now });
+      const allowances = createMailAllowances({ counters, now });
       const left: number[] = [];
-      let onWire: { endsAt: number; hasLeft: boolean; place: MailAllowance }[] = [];
-      const letEnd = async (until: number) => {
-        const ended = onWire.filter(({ endsAt }) => endsAt <= until).sort((one, other) => one.endsAt - other.endsAt);
-        onWire = onWire.filter(({ endsAt }) => endsAt > until);
+      let inFlight: { endsAt: number; hasLeft: boolean; place: MailAllowance }[] = [];
+      const advanceTo = async (until: number) => {
+        const ended = inFlight.filter(({ endsAt }) => endsAt <= until).sort((one, other) => one.endsAt - other.endsAt);
+        inFlight = inFlight.filter(({ endsAt }) => endsAt > until);
         for (const { endsAt, hasLeft, place } of ended) {
           clock.now = endsAt;
           await place.release({ hasLeft });
@@ -173,16 +179,16 @@ test('allows exactly three emails per 15 minutes, regardless of mail server dela
         clock.now = until;
       };
       for (const { pauseMs, wireMs, hasLeft } of mails) {
-        await letEnd(clock.now + pauseMs);
-        const counted = onWire.length + left.filter((at) => clock.now - at < 15 * MINUTE).length;
+        await advanceTo(clock.now + pauseMs);
+        const counted = inFlight.length + left.filter((at) => clock.now - at < 15 * MINUTE).length;
         expect(counted).toBeLessThanOrEqual(3);
-        expect((await places.look(MAIL)) === undefined).toBe(counted < 3);
+        expect((await allowances.look(MAIL)) === undefined).toBe(counted < 3);
         // Try to acquire even after a failed check, as a concurrent request would.
-        const place = await places.take(MAIL);
+        const place = await allowances.take(MAIL);
         expect(place !== undefined).toBe(counted < 3);
-        if (place !== undefined) onWire.push({ endsAt: clock.now + wireMs, hasLeft, place });
+        if (place !== undefined) inFlight.push({ endsAt: clock.now + wireMs, hasLeft, place });
       }
-      await letEnd(clock.now + 15 * MINUTE);
+      await advanceTo(clock.now + 15 * MINUTE);
       for (const [index, at] of left.entries())
         expect(at - (left[index - 3] ?? Number.NEGATIVE_INFINITY)).toBeGreaterThanOrEqual(15 * MINUTE);
     }),

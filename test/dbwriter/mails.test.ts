@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { SMTPServer, type SMTPServerOptions } from 'smtp-server';
 import { createMailQueue, type MailQueue } from '../../app/dbwriter/mails/queue.ts';
-import { dueMinutes, startMailVisits } from '../../app/dbwriter/mails/visits.ts';
+import { dueMinutes, startMailRetries } from '../../app/dbwriter/mails/visits.ts';
 import type { Mail } from '../../app/mail/mail.ts';
 import { openMailer } from '../../app/mail/mailer.ts';
 import { openSmtpTransport } from '../../app/mail/transport-smtp.ts';
@@ -14,7 +14,7 @@ import { withRequestId } from '../../app/platform/request-id.ts';
 import type { QueuedMail } from '../../app/storage/mail-ports.ts';
 import type { AccountStore } from '../../app/storage/ports.ts';
 import type { SealedAccountRecord } from '../../app/storage/records.ts';
-import { backingOver, memoryRing } from '../storage/cassandra/ring-store.ts';
+import { backingOver, memoryCluster } from '../storage/cassandra/ring-store.ts';
 import { accountOf, freshRecords } from '../storage/records.ts';
 import {
   CONTEXT,
@@ -32,7 +32,7 @@ const SETTINGS = { contentUrl: 'https://a.example', syncUrl: 'https://a.example'
 
 describe.each([
   ['an embedded store', openEmbeddedBacking],
-  ['Cassandra', async () => backingOver(memoryRing())],
+  ['Cassandra', async () => backingOver(memoryCluster())],
 ])('emails queued in %s', (_name, open: () => Promise<StoreBacking>) => {
   let backing: StoreBacking;
   let store: AccountStore;
@@ -78,17 +78,17 @@ describe.each([
     const write = (line: string) => {
       logged += line;
     };
-    const parts = {
+    const deps = {
       keyring: TEST_KEYRING,
       limits,
       now: () => now,
       random: randomBytes,
       log: createLogger({ service: 'dbwriter', write }),
     };
-    const queue = createMailQueue({ ...parts, store: over, mailer });
-    const stopVisits = startMailVisits({ store, queue, now: () => now, log: SILENT, everyMs: 10 });
+    const queue = createMailQueue({ ...deps, store: over, mailer });
+    const stopRetries = startMailRetries({ store, queue, now: () => now, log: SILENT, everyMs: 10 });
     closing.push(async () => {
-      await stopVisits();
+      await stopRetries();
       await queue.stop();
       mailer.close();
     });
@@ -101,9 +101,9 @@ describe.each([
     code: 'c0'.repeat(16),
     context: {},
   });
-  const until = async (isSo: () => boolean | Promise<boolean>) => {
+  const until = async (condition: () => boolean | Promise<boolean>) => {
     const end = Date.now() + 60_000;
-    while (!(await isSo())) {
+    while (!(await condition())) {
       if (Date.now() > end) throw new Error('it did not happen within 60 s');
       await new Promise((resolve) => setTimeout(resolve, 5));
     }
@@ -158,7 +158,7 @@ describe.each([
     for (const close of closing.splice(1).reverse()) await close();
     isRefused.now = false;
     startQueue(port);
-    await until(async () => (await store.takeFeed('mails', { ...NOBODY, now })) === undefined);
+    await until(async () => (await store.takeFeed('mails', { ...LEASE_PROBE, now })) === undefined);
     expect(ids).toHaveLength(1);
     now += 5 * MINUTE_MS;
     await until(() => ids.length === 2);
@@ -217,13 +217,13 @@ describe.each([
       tries += 1;
       return 'away' as const;
     };
-    closing.push(startMailVisits({ store, queue: { tryAgain }, now: () => now, log: SILENT, everyMs: 5 }));
+    closing.push(startMailRetries({ store, queue: { tryAgain }, now: () => now, log: SILENT, everyMs: 5 }));
     const takenAt = now;
     for (let number = 0; number < 60; number += 1) {
       const id = randomBytes(16).toString('hex');
       await store.addMail({ id, uid: account.uid, kind: `${number}`, sealed: 'a.00', takenAt }, { waitingMax: 100 });
     }
-    await until(async () => (await store.takeFeed('mails', { ...NOBODY, now })) === undefined);
+    await until(async () => (await store.takeFeed('mails', { ...LEASE_PROBE, now })) === undefined);
     now += 5 * MINUTE_MS;
     await until(() => tries >= 20);
     now += MINUTE_MS;
@@ -236,7 +236,7 @@ describe.each([
 });
 
 /** A lease request that succeeds only if the lease is free. */
-const NOBODY = { holder: 'nobody', heldUntil: 0, cursor: undefined };
+const LEASE_PROBE = { holder: 'nobody', heldUntil: 0, cursor: undefined };
 
 test('each email is retried once per age, regardless of the polling interval', () => {
   const start = 30_000_000;
@@ -261,27 +261,27 @@ test('failed resends are not counted, and three sent emails block further resend
   const fixture = await openStoreFixture({ limits: true });
   const { writer, transport, mails } = fixture;
   const email = 'me@example.org';
-  const ask = () => writer.checkLimit({ action: 'recoveryEmailResendCode', clientAddress: '192.0.2.1', email });
+  const checkLimit = () => writer.checkLimit({ action: 'recoveryEmailResendCode', clientAddress: '192.0.2.1', email });
   const request = { email, password: await stretched('secret'), preVerified: false, wantsKeys: false, mail: {} };
   transport.gone = true;
   const created = await writer.createAccount({ ...request, request: CONTEXT });
   if (created.outcome !== 'created') throw new Error(created.outcome);
   const proof = proofOf('sessionToken', created.session.sessionToken, 'POST', '/v1/recovery_email/resend_code');
-  const press = async () => {
-    const { outcome } = await ask();
+  const resend = async () => {
+    const { outcome } = await checkLimit();
     if (outcome === 'allowed') await writer.resendVerifyCode({ proof, mail: {}, request: CONTEXT });
     await fixture.queue.stop();
     return outcome;
   };
-  const presses = async (count: number) => {
+  const resendTimes = async (count: number) => {
     const outcomes = [];
-    for (let index = 0; index < count; index += 1) outcomes.push(await press());
+    for (let index = 0; index < count; index += 1) outcomes.push(await resend());
     return outcomes;
   };
-  expect(await presses(6)).toEqual(Array.from({ length: 6 }, () => 'allowed'));
+  expect(await resendTimes(6)).toEqual(Array.from({ length: 6 }, () => 'allowed'));
   expect(mails).toEqual([]);
   transport.gone = false;
-  expect(await presses(4)).toEqual(['allowed', 'allowed', 'allowed', 'blocked']);
+  expect(await resendTimes(4)).toEqual(['allowed', 'allowed', 'allowed', 'blocked']);
   expect(mails).toHaveLength(3);
   await fixture.close();
 });

@@ -22,7 +22,7 @@ import {
 
 const EMAIL = 'somebody@example.org';
 const SECRET = { id: 'webhead-1', key: 'cd'.repeat(32) };
-const URL_OF_IT = 'http://dbwriter.internal:8080';
+const DBWRITER_URL = 'http://dbwriter.internal:8080';
 
 let fixture: StoreFixture;
 beforeEach(async () => {
@@ -154,9 +154,9 @@ test('production rejects test-only options', async () => {
 test('a bounce deletes an unverified account but not a verified one', async () => {
   await signUp({ email: 'new@example.org', preVerified: false });
   await signUp();
-  const parts = { store: fixture.store, now: () => fixture.clock.now, log: SILENT };
+  const deps = { store: fixture.store, now: () => fixture.clock.now, log: SILENT };
   for (const email of ['NEW@example.org', EMAIL, 'nobody@example.org'])
-    await handleBounce({ kind: 'bounce', email }, parts);
+    await handleBounce({ kind: 'bounce', email }, deps);
   expect(await fixture.reader.accountByEmail('new@example.org', CONTEXT)).toBeUndefined();
   expect(await fixture.reader.accountByEmail(EMAIL, CONTEXT)).toBeDefined();
 });
@@ -169,14 +169,14 @@ describe('the HTTP server', () => {
     createDbwriterServer({
       log: SILENT,
       callers: callers(fixture.writer),
-      url: URL_OF_IT,
+      url: DBWRITER_URL,
       ping: () => fixture.store.ping(),
       writesMax: 10,
       now: () => fixture.clock.now,
       drainMs: 0,
       ...options,
     });
-  const ask = async (app: ReturnType<typeof serve>, url: string, payload: string) => {
+  const send = async (app: ReturnType<typeof serve>, url: string, payload: string) => {
     const ts = Math.floor(fixture.clock.now / 1000);
     const hash = hawkPayloadHash('application/json', payload);
     const mac = hawkMac(Buffer.from(SECRET.key, 'hex'), {
@@ -200,24 +200,24 @@ describe('the HTTP server', () => {
     expect((await app.inject({ method: 'POST', url: '/v1/commands/ban', payload: { email: EMAIL } })).statusCode).toBe(
       401,
     );
-    expect((await ask(app, '/v1/commands/ban', JSON.stringify({ email: EMAIL }))).json()).toEqual({
+    expect((await send(app, '/v1/commands/ban', JSON.stringify({ email: EMAIL }))).json()).toEqual({
       outcome: 'banned',
     });
-    expect((await ask(app, '/v1/commands/constructor', '{}')).statusCode).toBe(404);
+    expect((await send(app, '/v1/commands/constructor', '{}')).statusCode).toBe(404);
   });
 
   test('names an invalid field without echoing its value', async () => {
-    const answer = await ask(serve(), '/v1/commands/login', JSON.stringify({ uid: 'hunter2' }));
-    expect(answer.statusCode).toBe(400);
-    expect(answer.body).toContain('uid');
-    expect(answer.body).not.toContain('hunter2');
+    const response = await send(serve(), '/v1/commands/login', JSON.stringify({ uid: 'hunter2' }));
+    expect(response.statusCode).toBe(400);
+    expect(response.body).toContain('uid');
+    expect(response.body).not.toContain('hunter2');
   });
 
   test('never returns 500 for arbitrary JSON', async () => {
     const app = serve();
     await fc.assert(
       fc.asyncProperty(fc.constantFrom(...Object.keys(COMMANDS)), fc.json(), async (name, payload) => {
-        expect((await ask(app, `/v1/commands/${name}`, payload)).statusCode).toBe(
+        expect((await send(app, `/v1/commands/${name}`, payload)).statusCode).toBe(
           name === 'ban' && payload === '{}' ? 200 : 400,
         );
       }),
@@ -228,11 +228,11 @@ describe('the HTTP server', () => {
   test('returns 503 with Retry-After for a store outage or overload, and a generic 500 for unexpected errors', async () => {
     const failing = (error: Error) =>
       serve({ callers: callers({ ...fixture.writer, ban: () => Promise.reject(error) }) });
-    const gone = await ask(failing(new StoreUnavailable('gone')), '/v1/commands/ban', '{}');
+    const gone = await send(failing(new StoreUnavailable('gone')), '/v1/commands/ban', '{}');
     expect([gone.statusCode, gone.headers['retry-after']]).toEqual([503, '5']);
-    const unknown = await ask(failing(new Error('a secret detail')), '/v1/commands/ban', '{}');
+    const unknown = await send(failing(new Error('a secret detail')), '/v1/commands/ban', '{}');
     expect([unknown.statusCode, unknown.body]).toEqual([500, '{"error":"internal error"}']);
-    const full = await ask(serve({ writesMax: 0 }), '/v1/commands/ban', '{}');
+    const full = await send(serve({ writesMax: 0 }), '/v1/commands/ban', '{}');
     expect([full.statusCode, full.headers['retry-after']]).toEqual([503, '5']);
   });
 });

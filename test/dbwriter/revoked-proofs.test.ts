@@ -6,7 +6,7 @@ import { type AccountLookup, createAccountLookup } from '../../app/dbwriter/assi
 import { createAssignmentCommands } from '../../app/dbwriter/assignments/assign-user.ts';
 import type { Store } from '../../app/storage/open.ts';
 import type { SealedAccountRecord } from '../../app/storage/records.ts';
-import { BIRTH } from '../storage/records.ts';
+import { CREATED_AT } from '../storage/records.ts';
 import { addAccount, deleteAccount, EMPTY_STORES, findUser, type OpenedStore, setPassword } from '../support/stores.ts';
 
 const service = 'sync-1.5';
@@ -27,19 +27,22 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
   });
   afterEach(() => opened.close());
 
-  const settle = (email: string, { generation = BIRTH, clientState = 'aa' } = {}) =>
+  const settle = (email: string, { generation = CREATED_AT, clientState = 'aa' } = {}) =>
     createAssignmentCommands(store, { accountOf }).settleUser({
       ...{ service, email, clientState, newUsers: true },
-      ...{ generation: String(generation), keysChangedAt: String(BIRTH) },
+      ...{ generation: String(generation), keysChangedAt: String(CREATED_AT) },
     });
-  const changePassword = () => setPassword(store, ana, { generation: BIRTH + 5 });
+  const changePassword = () => setPassword(store, ana, { generation: CREATED_AT + 5 });
 
   test.each(['', ':thunderbird'])('an old proof of user "%s" stores nothing, and the owner gets in', async (suffix) => {
     const email = `${ana.uid}${suffix}@${HOST}`;
     await changePassword();
     expect(await settle(email, { clientState: 'ee' })).toEqual(REFUSED);
     expect([await findUser(store, email), (await store.nodesOf(service))[0]?.load]).toEqual([undefined, 0]);
-    expect(await settle(email, { generation: BIRTH + 5 })).toMatchObject({ outcome: 'settled', clientState: 'aa' });
+    expect(await settle(email, { generation: CREATED_AT + 5 })).toMatchObject({
+      outcome: 'settled',
+      clientState: 'aa',
+    });
   });
 
   test('a proof of a deleted account stores nothing, even without a generation', async () => {
@@ -53,7 +56,7 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     expect(await settle(`${'0'.repeat(32)}@other.example`)).toMatchObject({ outcome: 'settled' }));
 
   test.each<[string, () => Promise<void>, bigint]>([
-    ['password change', changePassword, BigInt(BIRTH + 4)],
+    ['password change', changePassword, BigInt(CREATED_AT + 4)],
     ['deletion', () => deleteAccount(store, ana), RETIRED_GENERATION],
   ])("a %s between the check and the user's first record is not missed", async (_what, change, generation) => {
     const email = `${ana.uid}@${HOST}`;

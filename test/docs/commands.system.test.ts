@@ -2,11 +2,11 @@
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { resourcesOf } from '../../operator/assembly.ts';
-import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../tools/moto/moto.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
 import { type AwsShell, startAwsShell } from '../support/aws-shell.ts';
-import { startWholeAws, type WholeAws } from '../support/whole-aws.ts';
+import { type MotoProxy, startMotoProxy } from '../support/whole-aws.ts';
 import { sharedStacks } from '../topology/support/assembly.ts';
-import { deployWorld } from './support/deployed-world.ts';
+import { createFakeDeployment } from './support/deployed-world.ts';
 import { pageCommands, shellFunctions } from './support/page-commands.ts';
 
 const ACCOUNT = '333333333333';
@@ -24,7 +24,7 @@ const PLACEHOLDERS: Readonly<Record<string, string>> = {
 };
 const INSTANCE = expect.stringMatching(/^i-\w+$/);
 
-interface Answer {
+interface CommandResult {
   readonly code: string;
   readonly text: string;
 }
@@ -33,21 +33,21 @@ const stacks = sharedStacks().filter(({ name }) => STACKS.includes(name));
 const RING_VOLUMES = resourcesOf(stacks, 'AWS::EC2::Volume').filter(({ stack }) => stack.layer === 'data');
 const commands = pageCommands().map(({ line }) => line);
 let moto: Moto;
-let aws: WholeAws;
+let aws: MotoProxy;
 let shell: AwsShell;
-let answers: ReadonlyMap<string, Answer>;
+let results: ReadonlyMap<string, CommandResult>;
 
 beforeAll(async () => {
   moto = await startMoto({ accountId: ACCOUNT });
-  aws = await startWholeAws(moto.url);
+  aws = await startMotoProxy(moto.url);
   // Use a different default region, so that a command without `--region` finds nothing.
   shell = await startAwsShell({ ...moto.environment, AWS_ENDPOINT_URL: aws.url, AWS_DEFAULT_REGION: 'us-west-2' });
   const certificate = await shell.run(
     'aws acm request-certificate --region us-east-1 --domain-name accounts.idp.example.org --output text',
   );
-  await deployWorld({ url: moto.url, stacks, certificateArn: certificate.stdout.trim() });
-  answers = await typed(commands);
-}, 3 * MOTO_START_MS_MAX);
+  await createFakeDeployment({ url: moto.url, stacks, certificateArn: certificate.stdout.trim() });
+  results = await runLines(commands);
+}, 3 * MOTO_START_TIMEOUT_MS);
 afterAll(async () => {
   await shell.stop();
   await aws.stop();
@@ -55,7 +55,7 @@ afterAll(async () => {
 });
 
 /** Runs each line in its own subshell, with the runbook's shell functions defined. */
-async function typed(lines: readonly string[]): Promise<ReadonlyMap<string, Answer>> {
+async function runLines(lines: readonly string[]): Promise<ReadonlyMap<string, CommandResult>> {
   const whole = lines.map((line) =>
     Object.entries(PLACEHOLDERS).reduce((text, [word, put]) => text.replaceAll(word, put), line),
   );
@@ -64,12 +64,12 @@ async function typed(lines: readonly string[]): Promise<ReadonlyMap<string, Answ
   return new Map(lines.map((line, at) => [line, { text: parts[2 * at] ?? '', code: parts[2 * at + 1] ?? 'not run' }]));
 }
 
-const typedOne = async (line: string) => (await typed([line])).get(line);
+const runLine = async (line: string) => (await runLines([line])).get(line);
 
 test.each(pageCommands())('$page: $line', ({ line }) => {
-  expect(answers.get(line)?.code).toBe('0');
+  expect(results.get(line)?.code).toBe('0');
   // The AWS CLI prints None when a query matches nothing.
-  expect(answers.get(line)?.text).not.toMatch(/\bNone\b/);
+  expect(results.get(line)?.text).not.toMatch(/\bNone\b/);
 });
 
 test('covers every page that contains AWS CLI commands', () =>
@@ -82,22 +82,22 @@ test('covers every page that contains AWS CLI commands', () =>
   ]));
 
 describe('clients', () => {
-  const linesOf = (answer: Answer | undefined) => answer?.text.trim().split('\n').sort();
+  const linesOf = (result: CommandResult | undefined) => result?.text.trim().split('\n').sort();
 
   test('are routed away from a region and back by inverting all its health checks', async () => {
-    expect(linesOf(await typedOne('away --inverted'))).toEqual([
+    expect(linesOf(await runLine('away --inverted'))).toEqual([
       'us-east-1.accounts.idp.example.org\tTrue',
       'us-east-1.tokens.idp.example.org\tTrue',
     ]);
-    expect(linesOf(await typedOne('away --no-inverted'))).toEqual([
+    expect(linesOf(await runLine('away --no-inverted'))).toEqual([
       'us-east-1.accounts.idp.example.org\tFalse',
       'us-east-1.tokens.idp.example.org\tFalse',
     ]);
   });
 
   test('are not routed away by an invalid option', async () => {
-    expect((await typedOne('away inverted'))?.text).toContain('Unknown options: inverted');
-    expect((await typedOne('turned'))?.text).not.toContain('True');
+    expect((await runLine('away inverted'))?.text).toContain('Unknown options: inverted');
+    expect((await runLine('turned'))?.text).not.toContain('True');
   });
 });
 
@@ -170,11 +170,11 @@ describe('calls that moto does not implement', () => {
 
 describe('a shell function without a match', () => {
   test('prints None instead of an unrelated instance', async () =>
-    expect(await typedOne('machine nobody')).toEqual({ code: '0', text: 'None\n' }));
+    expect(await runLine('machine nobody')).toEqual({ code: '0', text: 'None\n' }));
 
   test('fails if the stack does not exist', async () => {
-    const answer = await typedOne('E=nobody; made services WebheadBalancerTargets');
-    expect(answer?.text).toContain('does not exist');
-    expect(answer?.code).not.toBe('0');
+    const result = await runLine('E=nobody; made services WebheadBalancerTargets');
+    expect(result?.text).toContain('does not exist');
+    expect(result?.code).not.toBe('0');
   });
 });

@@ -5,7 +5,7 @@ import { readMailSinkConfig } from '../../app/mail/sink/config.ts';
 import { dbwriterPlan } from '../../lib/services/dbwriter.ts';
 import { mailSinkAddress } from '../../lib/services/mail-sink.ts';
 import { GeneratorsStack } from '../../lib/stacks/generators-stack.ts';
-import { logsAlone } from '../logs/logs-alone.ts';
+import { createLogsFixture } from '../logs/logs-alone.ts';
 import { LOADTEST, onlyIn, PROD, type Resource, regionOf, resourcesIn } from '../support/construct-stack.ts';
 import { sharedTopology, stackNamed } from '../topology/support/assembly.ts';
 import { rulesOf } from '../topology/support/rules-of.ts';
@@ -16,7 +16,7 @@ const stack = stackNamed(STACK, topology.stacks);
 
 describe('the generators', () => {
   test('start with no instances, and a deploy never changes their count', () => {
-    const { MinSize, MaxSize, ...others } = machinesOf('loadtest generator').Properties;
+    const { MinSize, MaxSize, ...others } = groupNamed('loadtest generator').Properties;
     expect([MinSize, MaxSize]).toEqual(['0', '5']);
     expect(others).not.toHaveProperty('DesiredCapacity');
   });
@@ -30,7 +30,7 @@ describe('the generators', () => {
     ]));
 
   test('cannot be created for an environment that does not configure them', () => {
-    const { scope, ...props } = logsAlone(PROD, regionOf(PROD, 0));
+    const { scope, ...props } = createLogsFixture(PROD, regionOf(PROD, 0));
     expect(() => new GeneratorsStack(scope, props)).toThrow(new RangeError('prod has no generators'));
   });
 });
@@ -107,7 +107,7 @@ describe('the mail sink', () => {
   });
 
   test('never has more than one instance, so all email is in one place', () => {
-    const { Properties, UpdatePolicy } = machinesOf('loadtest mail-sink');
+    const { Properties, UpdatePolicy } = groupNamed('loadtest mail-sink');
     expect([Properties.MinSize, Properties.MaxSize]).toEqual(['1', '1']);
     expect(UpdatePolicy).toMatchObject({
       AutoScalingInstanceRefresh: { Preferences: { MaxHealthyPercentage: 100 } },
@@ -132,7 +132,7 @@ test('both roles allow SSM sessions and read the log agent certificate, and gene
   expect(read.sort()).toEqual([['loadtest-key/private', 'log-agent'], ['log-agent']]);
 });
 
-function machinesOf(name: string): Resource {
+function groupNamed(name: string): Resource {
   const found = resourcesIn(stack, 'AWS::AutoScaling::AutoScalingGroup').find(
     ({ Properties }) => Properties.Tags[0].Value === name,
   );

@@ -29,19 +29,19 @@ function templateOf(fill: Fill, account = '222222222222'): Template {
   fill(stack);
   return Template.fromStack(stack);
 }
-const made = new Map<string, Template>();
+const templateCache = new Map<string, Template>();
 /** Caches templates, which the tests never modify. */
-function once(key: string, make: () => Template): Template {
-  const template = made.get(key) ?? make();
-  made.set(key, template);
+function cached(key: string, make: () => Template): Template {
+  const template = templateCache.get(key) ?? make();
+  templateCache.set(key, template);
   return template;
 }
-const baked = (image: MachineImage, environment = LOADTEST) =>
-  once(`baked ${image.contentHash} ${image.release.folder} ${environment.keepsData}`, () =>
+const bakedTemplate = (image: MachineImage, environment = LOADTEST) =>
+  cached(`baked ${image.contentHash} ${image.release.folder} ${environment.keepsData}`, () =>
     templateOf((stack) => new BakedImage(stack, 'Service', { environment, image, ...NETWORK, after: [] })),
   );
-const piped = (image: MachineImage) =>
-  once(`piped ${image.contentHash}`, () =>
+const pipelineTemplate = (image: MachineImage) =>
+  cached(`piped ${image.contentHash}`, () =>
     templateOf((stack) => new ImagePipeline(stack, 'Service', { image, ...NETWORK }), '333333333333'),
   );
 
@@ -50,7 +50,7 @@ const resourcesOf = (template: Template, type: string) => Object.entries(templat
 describe('an image that the deploy bakes', () => {
   test('keeps its logical id when its content changes, and retains the old image', () => {
     const [[before, old] = [], [after, renewed] = []] = ['a', 'b'].map(
-      (digit) => resourcesOf(baked(imagesOf(release(digit)).service), 'AWS::ImageBuilder::Image')[0] ?? [],
+      (digit) => resourcesOf(bakedTemplate(imagesOf(release(digit)).service), 'AWS::ImageBuilder::Image')[0] ?? [],
     );
     expect(after).toBe(before);
     expect(renewed?.['Properties'].ImageRecipeArn).toEqual(old?.['Properties'].ImageRecipeArn);
@@ -59,7 +59,7 @@ describe('an image that the deploy bakes', () => {
 
   test('names its recipe and components by content hash, so that they can be replaced', () => {
     const names = ['a', 'b'].map((digit) => {
-      const template = baked(imagesOf(release(digit)).service);
+      const template = bakedTemplate(imagesOf(release(digit)).service);
       return {
         recipes: resourcesOf(template, 'AWS::ImageBuilder::ImageRecipe').map(([, { Properties }]) => Properties),
         components: resourcesOf(template, 'AWS::ImageBuilder::Component').map(([, { Properties }]) => Properties),
@@ -81,13 +81,13 @@ describe('an image that the deploy bakes', () => {
     const elsewhere = join(folder, 'elsewhere');
     mkdirSync(elsewhere);
     writeFileSync(join(elsewhere, 'commit'), 'another\n');
-    const moved = baked(imagesOf({ ...release(), folder: elsewhere }).service);
-    expect(moved.toJSON()).toEqual(baked(imagesOf(release()).service).toJSON());
+    const moved = bakedTemplate(imagesOf({ ...release(), folder: elsewhere }).service);
+    expect(moved.toJSON()).toEqual(bakedTemplate(imagesOf(release()).service).toJSON());
   });
 
   test('publishes its id in an SSM parameter under /imagebuilder/', () => {
     const image = imagesOf(release()).service;
-    baked(image).hasResourceProperties('AWS::ImageBuilder::DistributionConfiguration', {
+    bakedTemplate(image).hasResourceProperties('AWS::ImageBuilder::DistributionConfiguration', {
       Distributions: [
         {
           Region: 'us-west-2',
@@ -103,18 +103,18 @@ describe('an image that the deploy bakes', () => {
   });
 
   test('is not exported as a stack output', () => {
-    const { Outputs = {}, ...rest } = baked(imagesOf(release()).service).toJSON();
+    const { Outputs = {}, ...rest } = bakedTemplate(imagesOf(release()).service).toJSON();
     expect(Outputs).toEqual({});
     expect(JSON.stringify(rest)).not.toContain('ImageId');
   });
 
   test('is deleted with its stack, including snapshots, unless the environment keeps data', () => {
-    baked(imagesOf(release()).service).hasResource('AWS::ImageBuilder::Image', {
+    bakedTemplate(imagesOf(release()).service).hasResource('AWS::ImageBuilder::Image', {
       DeletionPolicy: 'Delete',
       Properties: { DeletionSettings: { ExecutionRole: Match.anyValue() } },
     });
     const keeping = { ...LOADTEST, keepsData: true };
-    baked(imagesOf(release()).service, keeping).hasResource('AWS::ImageBuilder::Image', {
+    bakedTemplate(imagesOf(release()).service, keeping).hasResource('AWS::ImageBuilder::Image', {
       DeletionPolicy: 'Retain',
       UpdateReplacePolicy: 'Retain',
       Properties: { DeletionSettings: Match.absent() },
@@ -122,7 +122,7 @@ describe('an image that the deploy bakes', () => {
   });
 
   test('has a tag-based lifecycle policy that keeps the last three images and recently launched ones', () => {
-    const template = baked(imagesOf(release()).service);
+    const template = bakedTemplate(imagesOf(release()).service);
     template.hasResourceProperties('AWS::ImageBuilder::LifecyclePolicy', {
       PolicyDetails: [
         {
@@ -139,14 +139,14 @@ describe('an image that the deploy bakes', () => {
   });
 
   test('has image tests enabled', () =>
-    baked(imagesOf(release()).service).hasResourceProperties('AWS::ImageBuilder::Image', {
+    bakedTemplate(imagesOf(release()).service).hasResourceProperties('AWS::ImageBuilder::Image', {
       ImageTestsConfiguration: { ImageTestsEnabled: true, TimeoutMinutes: 60 },
     }));
 });
 
 describe('the build instance', () => {
   test('uses the given subnet and security group, requires IMDSv2 and is terminated on failure', () =>
-    baked(imagesOf(release()).service).hasResourceProperties('AWS::ImageBuilder::InfrastructureConfiguration', {
+    bakedTemplate(imagesOf(release()).service).hasResourceProperties('AWS::ImageBuilder::InfrastructureConfiguration', {
       SubnetId: NETWORK.subnetId,
       SecurityGroupIds: [NETWORK.securityGroupId],
       InstanceMetadataOptions: { HttpTokens: 'required', HttpPutResponseHopLimit: 1 },
@@ -155,7 +155,7 @@ describe('the build instance', () => {
     }));
 
   test("has only Image Builder's two managed policies and read access to the release", () => {
-    const template = baked(imagesOf(release()).service);
+    const template = bakedTemplate(imagesOf(release()).service);
     const [recipe] = resourcesOf(template, 'AWS::ImageBuilder::ImageRecipe').map(([, { Properties }]) => Properties);
     const taking = recipe?.['Components'].filter(
       ({ Parameters }: { Parameters?: unknown }) => Parameters !== undefined,
@@ -190,7 +190,7 @@ describe('the build instance', () => {
   });
 
   test('has an encrypted 8 GiB volume, and its logs are kept for 30 days', () => {
-    const template = baked(imagesOf(release()).ring);
+    const template = bakedTemplate(imagesOf(release()).ring);
     template.hasResourceProperties('AWS::ImageBuilder::ImageRecipe', {
       BlockDeviceMappings: [
         {
@@ -206,7 +206,7 @@ describe('the build instance', () => {
   });
 
   test('logs to a group that is unique to the stack, because a late write can recreate a deleted group', () => {
-    const [group] = Object.values(baked(imagesOf(release()).ring).findResources('AWS::Logs::LogGroup'));
+    const [group] = Object.values(bakedTemplate(imagesOf(release()).ring).findResources('AWS::Logs::LogGroup'));
     const ofStack = { 'Fn::Select': [2, { 'Fn::Split': ['/', { Ref: 'AWS::StackId' }] }] };
     expect(group?.['Properties'].LogGroupName).toEqual({
       'Fn::Join': ['', ['/aws/imagebuilder/picl-idp-loadtest-ring/', ofStack]],
@@ -214,8 +214,8 @@ describe('the build instance', () => {
   });
 
   test.each([
-    ['baked by a deploy', baked, 'AWS::ImageBuilder::Image'],
-    ['baked by a pipeline', piped, 'AWS::ImageBuilder::ImagePipeline'],
+    ['baked by a deploy', bakedTemplate, 'AWS::ImageBuilder::Image'],
+    ['baked by a pipeline', pipelineTemplate, 'AWS::ImageBuilder::ImagePipeline'],
   ] as const)('collects no inventory metadata for an image %s', (_, templateOf, type) =>
     templateOf(imagesOf(release()).service).hasResourceProperties(type, { EnhancedImageMetadataEnabled: false }),
   );
@@ -224,7 +224,7 @@ describe('the build instance', () => {
 describe('a release pipeline', () => {
   test('has a predictable name, is tagged with its content hash and has no schedule', () => {
     const image = imagesOf(release()).service;
-    const template = piped(image);
+    const template = pipelineTemplate(image);
     const tags = { 'picl-idp:image': 'release-service', 'picl-idp:content-hash': image.contentHash };
     template.hasResourceProperties('AWS::ImageBuilder::ImagePipeline', {
       Name: 'picl-idp-release-service',
@@ -237,7 +237,7 @@ describe('a release pipeline', () => {
 
   test('tags its AMIs for verification and writes no SSM parameter', () => {
     const image = imagesOf(release()).ring;
-    piped(image).hasResourceProperties('AWS::ImageBuilder::DistributionConfiguration', {
+    pipelineTemplate(image).hasResourceProperties('AWS::ImageBuilder::DistributionConfiguration', {
       Distributions: [
         {
           Region: 'us-west-2',
@@ -253,14 +253,14 @@ describe('a release pipeline', () => {
   });
 
   test('never deletes Cassandra images, because nodes may pin old ones', () => {
-    piped(imagesOf(release()).service).resourceCountIs('AWS::ImageBuilder::LifecyclePolicy', 1);
-    piped(imagesOf(release()).ring).resourceCountIs('AWS::ImageBuilder::LifecyclePolicy', 0);
+    pipelineTemplate(imagesOf(release()).service).resourceCountIs('AWS::ImageBuilder::LifecyclePolicy', 1);
+    pipelineTemplate(imagesOf(release()).ring).resourceCountIs('AWS::ImageBuilder::LifecyclePolicy', 0);
   });
 });
 
 test.each([
-  ['baked', () => baked(imagesOf(release()).service)],
-  ['piped', () => piped(imagesOf(release()).ring)],
+  ['baked', () => bakedTemplate(imagesOf(release()).service)],
+  ['piped', () => pipelineTemplate(imagesOf(release()).ring)],
 ])('the %s template has no unpinned image, secret, custom resource or default subnet', (_, template) => {
   const text = JSON.stringify(template().toJSON());
   expect(text).not.toMatch(/latest|x\.x\.x|Custom::|AWS::Lambda|BEGIN [A-Z ]*PRIVATE KEY|password:|DefaultSubnet/i);

@@ -4,7 +4,7 @@ import { describe, expect, test } from '@jest/globals';
 import { imagesOf } from '../../lib/image/machine-image.ts';
 import { ringImage, serviceImage } from '../../lib/image/start-image.ts';
 import { type AssembledStack, resourcesOf } from '../../operator/assembly.ts';
-import { machineGroups } from '../../operator/machines.ts';
+import { instanceGroups } from '../../operator/machines.ts';
 import { isWitness } from '../../regions/derived.ts';
 import { readEnvironments } from '../../regions/environments.ts';
 import { FIRST_RELEASE, readReleaseFiles } from '../../regions/releases.ts';
@@ -23,7 +23,7 @@ const baked = sharedStacks().filter(({ environment }) => environment === 'prod')
 const ruleOf = ({ template }: AssembledStack) => template.Rules?.['ImageNotBaked'];
 const rejected = (stacks: readonly AssembledStack[]) => stacks.filter(ruleOf).map(({ name }) => name);
 const imageIds = (stacks: readonly AssembledStack[]) =>
-  [...new Set(machineGroups(stacks).map(({ imageId }) => imageId))].sort();
+  [...new Set(instanceGroups(stacks).map(({ imageId }) => imageId))].sort();
 
 describe('with an empty record', () => {
   const stacks = stacksAfter({ 'recorded-images': { service: [], ring: [] }, releases: {} }, 'prod');

@@ -13,12 +13,12 @@ import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
 import { FIRST_RELEASE, releaseIn } from '../../regions/releases.ts';
 import type { RecordedImages } from '../../regions/schema.ts';
 import { currentContentHashes, currentRelease } from '../../tools/images/current-images.ts';
-import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../tools/moto/moto.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
 import { copyFixtureRegions } from '../fixtures/copy-regions.ts';
 import { FIXTURES } from '../fixtures/environments.ts';
 import { type ImageBuilder, startImageBuilder } from '../support/image-builder.ts';
 
-const SLOW_MS_MAX = 120_000;
+const TEST_TIMEOUT_MS = 120_000;
 const ACCOUNT = '333333333333';
 const FILE = 'regions/recorded-images.json';
 const RELEASES = 'regions/releases';
@@ -35,7 +35,7 @@ beforeAll(async () => {
   symlinkSync(join(process.cwd(), 'node_modules'), join(root, 'node_modules'));
   moto = await startMoto({ accountId: ACCOUNT });
   imageBuilder = await startImageBuilder();
-}, MOTO_START_MS_MAX);
+}, MOTO_START_TIMEOUT_MS);
 afterAll(async () => {
   await moto?.stop();
   await imageBuilder?.stop();
@@ -44,22 +44,22 @@ afterAll(async () => {
 
 const { service, ring }: RecordedImages = FIXTURES['recorded-images'];
 /** The images that the environments already use, with a content hash that matches no sources. */
-const STANDING: RecordedImages = {
+const EXISTING: RecordedImages = {
   service: service.slice(0, 1).map((image) => ({ ...image, contentHash: 'e'.repeat(64) })),
   ring: ring.slice(0, 1).map((image) => ({ ...image, contentHash: 'e'.repeat(64) })),
 };
-const standing = JSON.stringify(STANDING);
-beforeEach(() => writeFileSync(join(root, FILE), standing));
+const existingJson = JSON.stringify(EXISTING);
+beforeEach(() => writeFileSync(join(root, FILE), existingJson));
 const releaseFiles = () => readdirSync(join(root, RELEASES)).sort();
 const recorded = (): RecordedImages => JSON.parse(readFileSync(join(root, FILE), 'utf8'));
 
-interface Ended {
+interface ProcessResult {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
 }
 const release = (...parameters: string[]) =>
-  new Promise<Ended>((resolve) => {
+  new Promise<ProcessResult>((resolve) => {
     const env = { ...process.env, ...moto.environment, AWS_ENDPOINT_URL_IMAGEBUILDER: imageBuilder.url };
     const command = ['--disable-warning=ExperimentalWarning', 'tools/release-command.ts', ...parameters];
     execFile(process.execPath, command, { cwd: root, env }, (error, stdout, stderr) =>
@@ -107,9 +107,9 @@ test(
       `us-east-2 ring: the pipeline must bake content ${hashes.ring}, got ${'f'.repeat(64)}; deploy it first: npm run cdk:release -- deploy 'release-*'\n`,
     );
     expect(imageBuilder.started).toEqual([]);
-    expect(recorded()).toEqual(STANDING);
+    expect(recorded()).toEqual(EXISTING);
   },
-  SLOW_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -124,9 +124,9 @@ test(
     expect(code).toBe(1);
     expect(stdout).toContain('us-east-2 ring: the bake ended as FAILED: step node ended with 1\n');
     expect(stdout).toContain('ring: not recorded, since it is not baked in us-east-1, us-west-2, us-east-2 yet\n');
-    expect(recorded()).toEqual(STANDING);
+    expect(recorded()).toEqual(EXISTING);
   },
-  SLOW_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -161,14 +161,14 @@ test(
     expect(reads).toEqual(RELEASE_OF_SOURCES);
     expect(Object.keys(ring[0]?.amis ?? {})).toEqual(['us-east-1', 'us-west-2', 'us-east-2']);
     // The image that Cassandra nodes pin is still recorded.
-    expect(ring.slice(1)).toEqual(STANDING.ring);
+    expect(ring.slice(1)).toEqual(EXISTING.ring);
 
     const verified = await release('verify');
     expect(verified.stdout.match(/: as recorded$/gm)).toHaveLength(5);
     expect(verified.stdout).toMatch(/^service\[1\]\.amis\.us-east-1 ami-\w+: there is no such image$/m);
     expect(verified.code).toBe(1);
   },
-  SLOW_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -187,7 +187,7 @@ test(
         `tag picl-idp:content-hash must be ${'a'.repeat(64)}, got ${'b'.repeat(64)}\n`,
     );
   },
-  SLOW_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -203,7 +203,7 @@ test(
       `error: credentials must be for the baking account 444444444444, got ${ACCOUNT}\n`,
     );
   },
-  SLOW_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test.each(['app/units/picl-idp-webhead.service', 'app/webhead/main.ts'])(
@@ -222,9 +222,9 @@ test.each(['app/units/picl-idp-webhead.service', 'app/webhead/main.ts'])(
     );
     expect(after.service).not.toBe(before.service);
     expect(after.ring).not.toBe(before.ring);
-    expect(readFileSync(join(root, FILE), 'utf8')).toBe(standing);
+    expect(readFileSync(join(root, FILE), 'utf8')).toBe(existingJson);
   },
-  SLOW_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -237,19 +237,19 @@ test(
     expect({ code, stdout }).toEqual({ code: 0, stdout: 'service: recorded\nring: unchanged\n' });
     const { id } = currentRelease(root);
     expect(recorded()).toEqual({
-      service: [{ contentHash, owner: ACCOUNT, amis, release: id }, ...STANDING.service],
-      ring: STANDING.ring,
+      service: [{ contentHash, owner: ACCOUNT, amis, release: id }, ...EXISTING.service],
+      ring: EXISTING.ring,
     });
     expect(releaseFiles()).toEqual(
-      [id, FIRST_RELEASE, ...STANDING.service.map(releaseIn)].map((name) => `${name}.json`).sort(),
+      [id, FIRST_RELEASE, ...EXISTING.service.map(releaseIn)].map((name) => `${name}.json`).sort(),
     );
   },
-  SLOW_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test('recording the same sources again does not replace the image that a Cassandra node launches', async () => {
-  const ring = STANDING.ring.map((image) => ({ ...image, contentHash: contentHashes().ring }));
-  writeFileSync(join(root, FILE), JSON.stringify({ ...STANDING, ring }));
+  const ring = EXISTING.ring.map((image) => ({ ...image, contentHash: contentHashes().ring }));
+  writeFileSync(join(root, FILE), JSON.stringify({ ...EXISTING, ring }));
   const ids = ['us-east-1=ami-0b000001', 'us-west-2=ami-0000000000000af02', 'us-east-2=ami-0000000000000ad02'];
   const { code, stderr } = await release('record', '--ring', ...ids);
   expect(stderr).toContain('Cassandra nodes launch us-east-1=ami-0000000000000ae02, recorded for the same sources.');
@@ -280,7 +280,7 @@ test.each([
     const { code, stderr } = await release(...parameters);
     expect(code).toBe(1);
     expect(stderr).toContain(message);
-    expect(readFileSync(join(root, FILE), 'utf8')).toBe(standing);
+    expect(readFileSync(join(root, FILE), 'utf8')).toBe(existingJson);
   },
-  SLOW_MS_MAX,
+  TEST_TIMEOUT_MS,
 );

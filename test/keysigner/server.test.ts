@@ -4,7 +4,15 @@ import { createHash } from 'node:crypto';
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { type SigningKeys, signingKeysInMemory } from '../../app/keysigner/signing-keys.ts';
-import { askKeysigner, keysignerServer, limitOf, NOW, PREVIOUS_SECRET, REQUEST, SECRET } from '../support/keysigner.ts';
+import {
+  callKeysigner,
+  keysignerServer,
+  limitOf,
+  NOW,
+  PREVIOUS_SECRET,
+  REQUEST,
+  SECRET,
+} from '../support/keysigner.ts';
 import { RFC_KEY, RFC_KEY_SET } from '../support/rfc7515-key.ts';
 
 /** Generated with OpenSSL from the same key, claims and time. */
@@ -19,17 +27,17 @@ const CERTIFICATES = '/v1/certificates';
 
 describe('a certificate', () => {
   test("matches OpenSSL's output byte for byte", async () =>
-    expect(await askKeysigner(keysignerServer(keys), REQUEST)).toMatchObject({
+    expect(await callKeysigner(keysignerServer(keys), REQUEST)).toMatchObject({
       status: 200,
       body: { cert: CERTIFICATE },
     }));
 
   test('is signed for a caller with the previous secret', async () =>
-    expect((await askKeysigner(keysignerServer(keys), REQUEST, { secret: PREVIOUS_SECRET })).status).toBe(200));
+    expect((await callKeysigner(keysignerServer(keys), REQUEST, { secret: PREVIOUS_SECRET })).status).toBe(200));
 
   test('is logged with its uid and key fingerprint, without the email address', async () => {
     const lines: string[] = [];
-    await askKeysigner(keysignerServer(keys, { lines }), REQUEST);
+    await callKeysigner(keysignerServer(keys, { lines }), REQUEST);
     const fingerprint = createHash('sha256').update('{"algorithm":"RS","n":"1234567890","e":"65537"}').digest('hex');
     expect(lines.map((line) => JSON.parse(line))).toEqual([
       {
@@ -47,8 +55,8 @@ describe('a certificate', () => {
   test('has a key fingerprint that does not depend on field order', async () => {
     const lines: string[] = [];
     const app = keysignerServer(keys, { lines });
-    await askKeysigner(app, REQUEST);
-    await askKeysigner(app, { ...REQUEST, publicKey: { e: '65537', n: '1234567890', algorithm: 'RS' } });
+    await callKeysigner(app, REQUEST);
+    await callKeysigner(app, { ...REQUEST, publicKey: { e: '65537', n: '1234567890', algorithm: 'RS' } });
     const [first, second] = lines.map((line) => JSON.parse(line).publicKey);
     expect(second).toBe(first);
   });
@@ -67,25 +75,25 @@ describe('rejects a request and names the invalid field', () => {
     ['for a missing email address', { email: undefined }, 'email'],
     ['for a timestamp sent as a string', { lastAuthAt: '6' }, 'lastAuthAt'],
     ['for an invalid device id', { deviceId: '' }, 'deviceId'],
-  ])('%s', async (_name, changes, member) => {
+  ])('%s', async (_name, changes, field) => {
     const lines: string[] = [];
-    const { status, body } = await askKeysigner(keysignerServer(keys, { lines }), { ...REQUEST, ...changes });
+    const { status, body } = await callKeysigner(keysignerServer(keys, { lines }), { ...REQUEST, ...changes });
     expect(status).toBe(400);
-    expect(body.faults).toEqual([expect.stringContaining(`${member}: `)]);
+    expect(body.faults).toEqual([expect.stringContaining(`${field}: `)]);
     expect(lines.join()).not.toContain('certificate-signed');
   });
 
   test('for arbitrary JSON, never returning 500', async () => {
     const app = keysignerServer(keys);
-    const member = fc.constantFrom(...Object.keys(REQUEST), '__proto__', 'constructor');
+    const field = fc.constantFrom(...Object.keys(REQUEST), '__proto__', 'constructor');
     const mutated = fc
-      .tuple(member, fc.jsonValue())
+      .tuple(field, fc.jsonValue())
       .map(
         ([name, value]) => `${JSON.stringify(REQUEST).slice(0, -1)},${JSON.stringify(name)}:${JSON.stringify(value)}}`,
       );
     await fc.assert(
       fc.asyncProperty(fc.oneof(fc.json(), mutated), async (text) => {
-        const { status, body } = await askKeysigner(app, text);
+        const { status, body } = await callKeysigner(app, text);
         expect([200, 400]).toContain(status);
         if (status === 200)
           expect(JSON.parse(Buffer.from(body.cert.split('.')[1], 'base64url').toString()).iss).toBe(
@@ -98,8 +106,8 @@ describe('rejects a request and names the invalid field', () => {
 
   test('for invalid JSON or an oversized body', async () => {
     const app = keysignerServer(keys);
-    expect((await askKeysigner(app, '{"uid":')).status).toBe(400);
-    expect((await askKeysigner(app, JSON.stringify({ ...REQUEST, email: 'x'.repeat(16_384) }))).status).toBe(413);
+    expect((await callKeysigner(app, '{"uid":')).status).toBe(400);
+    expect((await callKeysigner(app, JSON.stringify({ ...REQUEST, email: 'x'.repeat(16_384) }))).status).toBe(413);
   });
 });
 
@@ -113,52 +121,52 @@ describe('rejects a call', () => {
       { ...SECRET, key: '00'.repeat(32) },
       { ...SECRET, id: 'dbwriter-1' },
     ])
-      expect((await askKeysigner(app, REQUEST, { secret })).status).toBe(401);
+      expect((await callKeysigner(app, REQUEST, { secret })).status).toBe(401);
   });
 
   test('with a modified body', async () => {
     const sent = JSON.stringify({ ...REQUEST, uid: 'ff'.repeat(16) });
-    expect((await askKeysigner(keysignerServer(keys), REQUEST, { sent })).status).toBe(401);
+    expect((await callKeysigner(keysignerServer(keys), REQUEST, { sent })).status).toBe(401);
   });
 
   test('with more than a minute of clock skew', async () => {
     const app = keysignerServer(keys);
-    for (const at of [NOW - 61_000, NOW + 61_000]) expect((await askKeysigner(app, REQUEST, { at })).status).toBe(401);
-    for (const at of [NOW - 60_000, NOW + 60_000]) expect((await askKeysigner(app, REQUEST, { at })).status).toBe(200);
+    for (const at of [NOW - 61_000, NOW + 61_000]) expect((await callKeysigner(app, REQUEST, { at })).status).toBe(401);
+    for (const at of [NOW - 60_000, NOW + 60_000]) expect((await callKeysigner(app, REQUEST, { at })).status).toBe(200);
   });
 
   test('signed for another route', async () =>
-    expect((await askKeysigner(keysignerServer(keys), REQUEST, { url: '/v1/keys', sentTo: CERTIFICATES })).status).toBe(
-      401,
-    ));
+    expect(
+      (await callKeysigner(keysignerServer(keys), REQUEST, { url: '/v1/keys', sentTo: CERTIFICATES })).status,
+    ).toBe(401));
 });
 
 describe('limits', () => {
   test('the per-account limit returns Retry-After, is logged and does not use the shared quota', async () => {
     const lines: string[] = [];
     const app = keysignerServer(keys, { lines, perUid: limitOf(2), perCaller: limitOf(4) });
-    const answers = [];
-    for (let count = 0; count < 10; count += 1) answers.push(await askKeysigner(app, REQUEST));
-    expect(answers.map(({ status }) => status)).toEqual([200, 200, ...Array.from({ length: 8 }, () => 429)]);
-    expect(answers[9]).toMatchObject({ body: { retryAfter: 30 }, headers: { 'retry-after': '30' } });
+    const responses = [];
+    for (let count = 0; count < 10; count += 1) responses.push(await callKeysigner(app, REQUEST));
+    expect(responses.map(({ status }) => status)).toEqual([200, 200, ...Array.from({ length: 8 }, () => 429)]);
+    expect(responses[9]).toMatchObject({ body: { retryAfter: 30 }, headers: { 'retry-after': '30' } });
     expect(lines[2]).toContain('"audit":"signature-refused"');
     const other = { ...REQUEST, uid: 'cd'.repeat(16) };
-    expect((await askKeysigner(app, other)).status).toBe(200);
-    expect((await askKeysigner(app, other)).status).toBe(200);
-    expect((await askKeysigner(app, { ...REQUEST, uid: 'ee'.repeat(16) })).status).toBe(429);
+    expect((await callKeysigner(app, other)).status).toBe(200);
+    expect((await callKeysigner(app, other)).status).toBe(200);
+    expect((await callKeysigner(app, { ...REQUEST, uid: 'ee'.repeat(16) })).status).toBe(429);
   });
 
   test('the concurrency limit returns 503 until a signature completes', async () => {
     const waiting: (() => void)[] = [];
     const slow: SigningKeys = { ...keys, sign: () => new Promise((resolve) => waiting.push(() => resolve('c2ln'))) };
     const app = keysignerServer(slow, { signaturesMax: 2 });
-    const first = askKeysigner(app, REQUEST);
-    const second = askKeysigner(app, REQUEST);
+    const first = callKeysigner(app, REQUEST);
+    const second = callKeysigner(app, REQUEST);
     while (waiting.length < 2) await new Promise((resolve) => setImmediate(resolve));
-    expect(await askKeysigner(app, REQUEST)).toMatchObject({ status: 503, headers: { 'retry-after': '5' } });
+    expect(await callKeysigner(app, REQUEST)).toMatchObject({ status: 503, headers: { 'retry-after': '5' } });
     for (const finish of waiting.splice(0)) finish();
     expect((await Promise.all([first, second])).map(({ status }) => status)).toEqual([200, 200]);
-    const third = askKeysigner(app, REQUEST);
+    const third = callKeysigner(app, REQUEST);
     while (waiting.length < 1) await new Promise((resolve) => setImmediate(resolve));
     waiting[0]?.();
     expect((await third).status).toBe(200);
@@ -170,14 +178,14 @@ test('an unexpected error returns a generic 500 and frees its slot', async () =>
   const broken: SigningKeys = { ...keys, sign: () => Promise.reject(new TypeError('inner workings')) };
   const app = keysignerServer(broken, { lines, signaturesMax: 1 });
   for (const _ of [1, 2])
-    expect(await askKeysigner(app, REQUEST)).toMatchObject({ status: 500, body: { error: 'internal error' } });
+    expect(await callKeysigner(app, REQUEST)).toMatchObject({ status: 500, body: { error: 'internal error' } });
   expect(lines).toHaveLength(2);
 });
 
 test('rejects future account timestamps, which would lock the user out', async () => {
   const app = keysignerServer(keys);
   for (const name of ['generation', 'keysChangedAt']) {
-    const { status, body } = await askKeysigner(app, { ...REQUEST, [name]: NOW + 86_400_001 });
+    const { status, body } = await callKeysigner(app, { ...REQUEST, [name]: NOW + 86_400_001 });
     expect([status, body.faults]).toEqual([400, [expect.stringContaining(name)]]);
   }
   await app.close();
@@ -185,11 +193,11 @@ test('rejects future account timestamps, which would lock the user out', async (
 
 test('serves keys to authenticated callers and health checks to anyone', async () => {
   const app = keysignerServer(keys);
-  const { body } = await askKeysigner(app, '', { method: 'GET', url: '/v1/keys' });
+  const { body } = await callKeysigner(app, '', { method: 'GET', url: '/v1/keys' });
   const published = [{ kid: 'rfc7515-a2', n: RFC_KEY.n, e: 'AQAB' }];
   expect(body).toEqual({ keys: published, tokenKeys: published });
   for (const url of ['/__lbheartbeat__', '/__heartbeat__']) {
-    const answer = await app.inject({ method: 'GET', url });
-    expect([answer.statusCode, answer.json()]).toEqual([200, {}]);
+    const response = await app.inject({ method: 'GET', url });
+    expect([response.statusCode, response.json()]).toEqual([200, {}]);
   }
 });

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { SigningUnavailable } from '../../app/keysigner/signing-keys.ts';
 import { openKmsSigningKeys } from '../../app/keysigner/signing-keys-kms.ts';
 import { withFakeAbortTimeouts } from '../support/fake-timers.ts';
-import { askKeysigner, keysignerServer, REQUEST } from '../support/keysigner.ts';
+import { callKeysigner, keysignerServer, REQUEST } from '../support/keysigner.ts';
 import { type LocalKms, startLocalKms } from '../support/kms.ts';
 import { SILENT } from '../support/store-fixture.ts';
 import { until } from '../support/until.ts';
@@ -32,7 +32,7 @@ async function openKeys(...keyIds: [string, ...string[]]) {
 }
 
 /** Waits until the public keys have been fetched. */
-async function learnt(keys: Awaited<ReturnType<typeof openKeys>>) {
+async function waitForKeys(keys: Awaited<ReturnType<typeof openKeys>>) {
   const endsAt = Date.now() + 60_000;
   for (;;) {
     try {
@@ -52,9 +52,9 @@ const isSignedBy = (publicKeyPem: string, cert: string) => {
 test('signs in KMS, using a hash of the key as its id', async () => {
   const { publicKeyPem } = kms.putKey('alias/idp');
   const keys = await openKeys('alias/idp');
-  const [{ kid, n, e }] = await learnt(keys);
+  const [{ kid, n, e }] = await waitForKeys(keys);
   expect([kid, n, e]).toEqual([expect.stringMatching(/^[0-9a-f]{16}$/), expect.stringMatching(/^[\w-]{342}$/), 'AQAB']);
-  const { cert } = (await askKeysigner(keysignerServer(keys), REQUEST)).body;
+  const { cert } = (await callKeysigner(keysignerServer(keys), REQUEST)).body;
   expect(JSON.parse(Buffer.from(cert.split('.')[0], 'base64url').toString())).toEqual({ alg: 'RS256', kid });
   expect(isSignedBy(publicKeyPem, cert)).toBe(true);
 });
@@ -63,18 +63,18 @@ test('publishes additional keys after the signing key', async () => {
   kms.putKey('alias/idp');
   kms.putKey('alias/next');
   const keys = await openKeys('alias/next', 'alias/idp');
-  const published = await learnt(keys);
+  const published = await waitForKeys(keys);
   expect(published).toHaveLength(2);
   expect(published[0].kid).toBe(keys.kid());
-  expect((await learnt(await openKeys('alias/next')))[0].kid).toBe(keys.kid());
+  expect((await waitForKeys(await openKeys('alias/next')))[0].kid).toBe(keys.kid());
 });
 
 test('keeps signing with the published key after its alias is repointed', async () => {
   const { publicKeyPem } = kms.putKey('alias/idp');
   const keys = await openKeys('alias/idp');
-  await learnt(keys);
+  await waitForKeys(keys);
   kms.putKey('alias/idp');
-  const { cert } = (await askKeysigner(keysignerServer(keys), REQUEST)).body;
+  const { cert } = (await callKeysigner(keysignerServer(keys), REQUEST)).body;
   expect(isSignedBy(publicKeyPem, cert)).toBe(true);
 });
 
@@ -83,15 +83,15 @@ test('starts without KMS, returns 503 with Retry-After, and recovers when KMS do
   kms.putKey('alias/idp');
   const keys = await openKeys('alias/idp');
   const app = keysignerServer(keys);
-  expect(await askKeysigner(app, REQUEST)).toMatchObject({ status: 503, headers: { 'retry-after': '5' } });
-  expect(await askKeysigner(app, '', { method: 'GET', url: '/v1/keys' })).toMatchObject({ status: 503 });
+  expect(await callKeysigner(app, REQUEST)).toMatchObject({ status: 503, headers: { 'retry-after': '5' } });
+  expect(await callKeysigner(app, '', { method: 'GET', url: '/v1/keys' })).toMatchObject({ status: 503 });
   expect((await app.inject('/__heartbeat__')).statusCode).toBe(503);
   expect((await app.inject('/__lbheartbeat__')).statusCode).toBe(200);
   kms.gone = false;
-  await learnt(keys);
-  expect((await askKeysigner(app, REQUEST)).status).toBe(200);
+  await waitForKeys(keys);
+  expect((await callKeysigner(app, REQUEST)).status).toBe(200);
   kms.gone = true;
-  expect((await askKeysigner(app, REQUEST)).status).toBe(503);
+  expect((await callKeysigner(app, REQUEST)).status).toBe(503);
 });
 
 test('treats an unknown key and a KMS timeout as temporary unavailability', async () => {
@@ -99,10 +99,10 @@ test('treats an unknown key and a KMS timeout as temporary unavailability', asyn
   expect(() => keys.published()).toThrow(SigningUnavailable);
   kms.putKey('alias/idp');
   const others = await openKeys('alias/idp');
-  await learnt(others);
+  await waitForKeys(others);
   kms.silent = true;
   await withFakeAbortTimeouts(async ({ requestedMs, expire }) => {
-    const signing = askKeysigner(keysignerServer(others), REQUEST);
+    const signing = callKeysigner(keysignerServer(others), REQUEST);
     await until('the call to KMS', () => requestedMs.length > 0);
     expire();
     expect((await signing).status).toBe(503);

@@ -2,9 +2,9 @@
 
 import { expect, test } from '@jest/globals';
 import { createLagReader, createLagWriter, type LagSample, probe } from '../../app/loadtest/store/probe.ts';
-import type { RingClient } from '../../app/storage/cassandra/ring-client.ts';
+import type { CassandraClient } from '../../app/storage/cassandra/ring-client.ts';
 import { StoreUnavailable } from '../../app/storage/errors.ts';
-import { simulatedRing } from '../storage/cassandra/simulated-ring.ts';
+import { simulatedCassandra } from '../storage/cassandra/simulated-ring.ts';
 import { until } from '../support/until.ts';
 
 /** Times in these tests are relative to this second. */
@@ -13,12 +13,12 @@ const START = 1_800_000_000;
 function openLink() {
   const state = { ms: 0, isDown: false };
   const now = () => START * 1000 + state.ms;
-  const ring = simulatedRing({ now });
+  const ring = simulatedCassandra({ now });
   const inTransit: (() => Promise<void>)[] = [];
   const failIfDown = () => {
     if (state.isDown) throw new StoreUnavailable('no quorum');
   };
-  const client: RingClient = {
+  const client: CassandraClient = {
     ...ring,
     read: async (cql, values) => {
       failIfDown();
@@ -129,7 +129,7 @@ test('two probes measure both directions until they are stopped', async () => {
   const stop = new AbortController();
   const directions = new Set<string>();
   const onSample = ({ from, to }: LagSample) => void directions.add(`${from} to ${to}`);
-  const deps = { client: simulatedRing(), now: Date.now, onSample };
+  const deps = { client: simulatedCassandra(), now: Date.now, onSample };
   const running = Promise.all([
     probe({ ...deps, region: 'east' }, ['west'], stop.signal),
     probe({ ...deps, region: 'west' }, ['east'], stop.signal),

@@ -11,7 +11,7 @@ import { openSqliteTarget } from '../../app/loadtest/store/sqlite-target.ts';
 import { openBoxTarget, openDbwriterTarget } from '../../app/loadtest/store/targets.ts';
 import { StoreUnavailable } from '../../app/storage/errors.ts';
 import { SMTP_PORT } from '../../lib/ports.ts';
-import { backingOver, memoryRing } from '../storage/cassandra/ring-store.ts';
+import { backingOver, memoryCluster } from '../storage/cassandra/ring-store.ts';
 import { CONTEXT, openEmbeddedBacking, type StoreBacking } from '../support/store-fixture.ts';
 import { ACCOUNTS, SECRET, seedInto, serveSeeded } from './seeded-service.ts';
 import { dbwriterVariables, startStoreCommand, writeSecrets } from './store-command.ts';
@@ -26,7 +26,7 @@ async function openSqlite(): Promise<Opened> {
 }
 
 async function openModel(): Promise<Opened> {
-  const ring = memoryRing();
+  const ring = memoryCluster();
   return { backing: backingOver(ring), target: createCassandraTarget(ring.client) };
 }
 
@@ -86,7 +86,7 @@ test('one session in six is due for a write of its last use, and none is older t
 });
 
 test('on Cassandra, every write waits for all regions, and a batch is repeated after a failed write', async () => {
-  const ring = memoryRing();
+  const ring = memoryCluster();
   const levels: unknown[] = [];
   const target = createCassandraTarget({
     ...ring.client,

@@ -9,7 +9,7 @@ import { seededAccounts } from '../../app/loadtest/seeded-accounts.ts';
 import { createCassandraTarget } from '../../app/loadtest/store/cassandra-target.ts';
 import type { LagSample } from '../../app/loadtest/store/probe.ts';
 import { backingOver } from '../storage/cassandra/ring-store.ts';
-import { useSharedRing } from '../storage/cassandra/shared-ring.ts';
+import { useSharedCluster } from '../storage/cassandra/shared-ring.ts';
 import { describeRing } from '../support/ring/describe-ring.ts';
 import { until } from '../support/until.ts';
 import { serveSeeded } from './seeded-service.ts';
@@ -18,7 +18,7 @@ import { dbwriterVariables, startStoreCommand, writeSecrets } from './store-comm
 const COUNT = 100;
 
 describeRing('loadtest-store', () => {
-  const shared = useSharedRing();
+  const shared = useSharedCluster();
   // The cluster may have the accounts of an earlier run.
   const secret = JSON.stringify({ x: Date.now().toString(16) });
   let folder: string;

@@ -9,32 +9,32 @@ import { cleanLogs } from '../../app/log-agent/cleaner.ts';
 import type { LogFolders } from '../../app/log-agent/folders.ts';
 import { waitUntilSent } from '../../app/log-agent/last-lines.ts';
 import { readPositions } from '../../app/log-agent/positions.ts';
-import { endStalledAgent } from '../../app/log-agent/stalled-agent.ts';
+import { restartStalledAgent } from '../../app/log-agent/stalled-agent.ts';
 import type { Log } from '../../app/platform/log.ts';
 import { until } from '../support/until.ts';
 import { envelopeOf, type RelpServer } from './relp-server.ts';
 import {
   type Agent,
-  type Authority,
+  createTestCa,
   MACHINE,
-  makeAuthority,
   makeFolders,
   startAgent,
-  UNPACK_MS_MAX,
+  type TestCa,
+  UNPACK_TIMEOUT_MS,
   unpackPrograms,
   untilArrived,
 } from './rig.ts';
 
 /** Allows several agent restarts of up to ten seconds each on a busy host. */
-const TEST_MS_MAX = 300_000;
+const TEST_TIMEOUT_MS = 300_000;
 const MINUTE_MS = 60_000;
 const DAY_MS = 86_400_000;
 
-let authority: Authority;
+let ca: TestCa;
 beforeAll(async () => {
   await unpackPrograms();
-  authority = await makeAuthority();
-}, UNPACK_MS_MAX);
+  ca = await createTestCa();
+}, UNPACK_TIMEOUT_MS);
 
 let folder: string;
 let folders: LogFolders;
@@ -44,7 +44,7 @@ const agents: Agent[] = [];
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'picl-idp-log-agent-'));
   folders = makeFolders(folder);
-  secret = await authority.writeAgentSecret(folder);
+  secret = await ca.writeAgentSecret(folder);
 });
 afterEach(async () => {
   await Promise.all(agents.splice(0).map((agent) => agent.end('SIGKILL')));
@@ -56,12 +56,12 @@ afterAll(() => {
 });
 
 async function serve(port?: number): Promise<RelpServer> {
-  const server = await authority.startServer(port);
+  const server = await ca.startServer(port);
   servers.push(server);
   return server;
 }
 
-async function begin(port: number): Promise<Agent> {
+async function launchAgent(port: number): Promise<Agent> {
   const agent = await startAgent({ folders, secret, port });
   agents.push(agent);
   return agent;
@@ -78,14 +78,14 @@ function write(segment: string, count: number): readonly string[] {
   return lines;
 }
 
-interface Cleaning {
+interface CleanOptions {
   readonly now?: number;
   readonly freeBytes?: number;
   readonly log?: { error(fields: unknown): void };
 }
 
 /** Runs the cleaner with a simulated 100 GB disk. */
-function clean({ now = Date.now(), freeBytes = 50e9, log = console }: Cleaning): Promise<void> {
+function clean({ now = Date.now(), freeBytes = 50e9, log = console }: CleanOptions): Promise<void> {
   const disk = { bytes: 100e9, freeBytes };
   return cleanLogs({ folders, log: log as Log, now: () => now, hasAgent: true, disk });
 }
@@ -94,7 +94,7 @@ test(
   'lines from all services arrive unchanged, with their instance, file and offset',
   async () => {
     const server = await serve();
-    await begin(server.port);
+    await launchAgent(server.port);
     const strange = [
       '{"msg":"a \\"quoted\\" word and a \\\\"}',
       'tab \t escape \u001b zero \u0000 end',
@@ -128,7 +128,7 @@ test(
     const arrived = envelopes.filter(({ file }) => file === 'cassandra/1.log');
     expect(arrived.map(({ offset }) => offset)).toEqual(offsets);
   },
-  TEST_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -141,30 +141,30 @@ test(
       Buffer.from(`${'\u0001'.repeat(70_000)}\nend\n`),
     ]);
     writeFileSync(join(folders.segments, 'cassandra/1.log'), bytes);
-    await begin(server.port);
+    await launchAgent(server.port);
     await untilArrived(server, ['a?b', '\u0001'.repeat(65_536), 'end']);
   },
-  TEST_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
   'a graceful shutdown delivers every line',
   async () => {
     const server = await serve();
-    const agent = await begin(server.port);
+    const agent = await launchAgent(server.port);
     const lines = ['webhead/1.log', 'webhead/2.log'].flatMap((segment) => write(segment, 1000));
     expect(await waitUntilSent(folders, { msMax: 120_000 })).toBe(true);
     await agent.end('SIGTERM');
     expect(new Set(server.frames.map((frame) => envelopeOf(frame).line))).toEqual(new Set(lines));
   },
-  TEST_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test.each(['SIGTERM', 'SIGKILL'] as const)(
   'no line is lost if the agent gets %s while the server is down',
   async (signal) => {
     const first = await serve();
-    const agent = await begin(first.port);
+    const agent = await launchAgent(first.port);
     await untilArrived(first, write('webhead/1.log', 500));
     await first.close();
     // One line is written to the dead connection, so the agent records it as sent.
@@ -177,30 +177,30 @@ test.each(['SIGTERM', 'SIGKILL'] as const)(
     await agent.end(signal);
     const later = write('webhead/4.log', 300);
     const second = await serve(first.port);
-    await begin(first.port);
+    await launchAgent(first.port);
     await untilArrived(second, [...dead, ...waiting, ...later]);
   },
-  TEST_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
   'the agent exits without sending to a server from another CA, and delivers everything after a restart',
   async () => {
-    const stranger = await (await makeAuthority()).startServer();
-    servers.push(stranger);
+    const untrusted = await (await createTestCa()).startServer();
+    servers.push(untrusted);
     const lines = write('webhead/1.log', 500);
-    const agent = await begin(stranger.port);
+    const agent = await launchAgent(untrusted.port);
     expect(await agent.ended).toBe(1);
     expect(agent.said()).toContain('certificate validation failed');
     await agent.end('SIGTERM');
-    expect(stranger.frames).toEqual([]);
-    await stranger.close();
+    expect(untrusted.frames).toEqual([]);
+    await untrusted.close();
 
-    const server = await serve(stranger.port);
-    await begin(server.port);
+    const server = await serve(untrusted.port);
+    await launchAgent(server.port);
     await untilArrived(server, lines);
   },
-  TEST_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -213,53 +213,53 @@ test(
     await new Promise<void>((resolve) => silent.listen(0, '127.0.0.1', resolve));
     const { port } = silent.address() as AddressInfo;
     const lines = write('webhead/1.log', 500);
-    const agent = await begin(port);
+    const agent = await launchAgent(port);
     await until('a connection', () => connections > 0);
-    const told: unknown[] = [];
-    const log = { warn: (text: unknown) => told.push(text) } as unknown as Log;
-    const endAfter = (ms: number) => endStalledAgent({ folders, log, now: () => Date.now() + ms });
+    const logged: unknown[] = [];
+    const log = { warn: (text: unknown) => logged.push(text) } as unknown as Log;
+    const endAfter = (ms: number) => restartStalledAgent({ folders, log, now: () => Date.now() + ms });
     await endAfter(MINUTE_MS);
-    expect(told).toEqual([]);
+    expect(logged).toEqual([]);
     await endAfter(11 * MINUTE_MS);
-    expect(told).toHaveLength(1);
+    expect(logged).toHaveLength(1);
     expect(await agent.ended).toBeNull();
     await agent.end('SIGKILL');
     silent.close();
 
     const server = await serve();
-    await begin(server.port);
+    await launchAgent(server.port);
     await untilArrived(server, lines);
     await endAfter(11 * MINUTE_MS);
-    expect(told).toHaveLength(1);
+    expect(logged).toHaveLength(1);
   },
-  TEST_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
   'the agent resumes after the cleaner deleted unsent segments during an outage',
   async () => {
     const first = await serve();
-    const agent = await begin(first.port);
+    const agent = await launchAgent(first.port);
     await untilArrived(first, write('webhead/1.log', 10));
     await first.close();
     write('webhead/20261222T101500123Z-999999999.log', 20_000);
     await until('a broken connection', () => agent.said().includes('librelp error'));
-    const told: unknown[] = [];
-    await clean({ freeBytes: 0, log: { error: (fields: unknown) => told.push(fields) } });
+    const logged: unknown[] = [];
+    await clean({ freeBytes: 0, log: { error: (fields: unknown) => logged.push(fields) } });
     expect(readdirSync(join(folders.segments, 'webhead'))).toEqual(['1.log']);
-    expect(told).toEqual([{ lostLines: expect.any(Number) }]);
+    expect(logged).toEqual([{ lostLines: expect.any(Number) }]);
 
     const later = [...write('webhead/1.log', 300), ...write('webhead/3.log', 300)];
     await untilArrived(await serve(first.port), later);
   },
-  TEST_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
   'the cleaner deletes sent segments after a day and keeps unsent ones',
   async () => {
     const server = await serve();
-    const agent = await begin(server.port);
+    const agent = await launchAgent(server.port);
     // This PID is above the kernel's maximum, so no process has it.
     const sent = write('webhead/20261221T101500123Z-999999999.log', 50);
     await untilArrived(server, sent);
@@ -274,5 +274,5 @@ test(
     await clean({ now: Date.now() + 1.1 * DAY_MS });
     expect(files()).toEqual(['20261222T101500123Z-999999998.log']);
   },
-  TEST_MS_MAX,
+  TEST_TIMEOUT_MS,
 );

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { LOG_FOLDERS } from '../../app/log-agent/folders.ts';
-import { APPARMOR_FOLDER, APPARMOR_PARSER, PROGRAM_ENVIRONMENT, UNPACK_MS_MAX, unpackPrograms } from './rig.ts';
+import { APPARMOR_FOLDER, APPARMOR_PARSER, PROGRAM_ENVIRONMENT, UNPACK_TIMEOUT_MS, unpackPrograms } from './rig.ts';
 
 const run = promisify(execFile);
 const RULE = readFileSync('app/units/picl-idp.apparmor', 'utf8');
@@ -26,7 +26,7 @@ beforeAll(async () => {
   cpSync(APPARMOR_FOLDER, folder, { recursive: true });
   mkdirSync(join(folder, 'rsyslog.d'));
   writeFileSync(join(folder, 'usr.sbin.rsyslogd'), PROFILE);
-}, UNPACK_MS_MAX);
+}, UNPACK_TIMEOUT_MS);
 afterAll(() => rmSync(folder, { recursive: true }));
 
 /** Parses the profile with the given rules, without loading it into the kernel. */

@@ -14,8 +14,8 @@ const HOUR_MS = 3_600_000;
 const MIB = 2 ** 20;
 const NOW = Date.UTC(2026, 11, 22, 10);
 /** A segment whose PID is above the kernel's maximum, so its writer counts as exited. */
-const ENDED = '20261221T101500123Z-999999999.log';
-const ROOMY = { bytes: 100_000 * MIB, freeBytes: 50_000 * MIB };
+const CLOSED_SEGMENT = '20261221T101500123Z-999999999.log';
+const HALF_EMPTY_DISK = { bytes: 100_000 * MIB, freeBytes: 50_000 * MIB };
 
 describe('segmentsToDelete', () => {
   const segment = (
@@ -32,7 +32,7 @@ describe('segmentsToDelete', () => {
       inUse: given.inUse ?? false,
     };
   };
-  const chosen = (segments: readonly Segment[], disk = ROOMY) =>
+  const chosen = (segments: readonly Segment[], disk = HALF_EMPTY_DISK) =>
     segmentsToDelete(segments, { disk, now: NOW }).map(({ path }) => path);
 
   test('selects sent segments older than a day', () =>
@@ -83,17 +83,17 @@ describe('segmentsToDelete', () => {
 describe('the cleaner', () => {
   let folder: string;
   let folders: Parameters<typeof cleanLogs>[0]['folders'];
-  let told: unknown[];
+  let logged: unknown[];
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), 'picl-idp-cleaner-'));
     folders = { segments: join(folder, 'logs'), positions: join(folder, 'notes'), configuration: folder };
     mkdirSync(join(folder, 'logs/webhead'), { recursive: true });
     mkdirSync(folders.positions);
-    told = [];
+    logged = [];
   });
   afterEach(() => rmSync(folder, { recursive: true }));
 
-  const log = { error: (fields: unknown) => told.push(fields) } as unknown as Log;
+  const log = { error: (fields: unknown) => logged.push(fields) } as unknown as Log;
   const left = () => readdirSync(join(folder, 'logs/webhead')).toSorted();
   const clean = (options: { hasAgent?: boolean; freeBytes?: number } = {}) =>
     cleanLogs({
@@ -101,7 +101,7 @@ describe('the cleaner', () => {
       log,
       now: () => NOW,
       hasAgent: options.hasAgent ?? true,
-      disk: { ...ROOMY, freeBytes: options.freeBytes ?? ROOMY.freeBytes },
+      disk: { ...HALF_EMPTY_DISK, freeBytes: options.freeBytes ?? HALF_EMPTY_DISK.freeBytes },
     });
   const write = (
     name: string,
@@ -143,28 +143,28 @@ describe('the cleaner', () => {
   });
 
   test('reports the number of unsent lines that it deleted', async () => {
-    write(ENDED, { text: 'sent\nlost\nlost, too\n', sentBytes: 5 });
+    write(CLOSED_SEGMENT, { text: 'sent\nlost\nlost, too\n', sentBytes: 5 });
     await clean();
-    expect(left()).toEqual([ENDED]);
+    expect(left()).toEqual([CLOSED_SEGMENT]);
     await clean({ freeBytes: 0 });
     expect(left()).toEqual([]);
-    expect(told).toEqual([{ lostLines: 2 }]);
+    expect(logged).toEqual([{ lostLines: 2 }]);
   });
 
   test('tolerates a file that is deleted concurrently', async () => {
-    write(ENDED, { text: 'a line\n', sentBytes: 0, hours: 26 });
+    write(CLOSED_SEGMENT, { text: 'a line\n', sentBytes: 0, hours: 26 });
     write('20261221T101500124Z-999999999.log', { text: 'a line\n', sentBytes: 0 });
     const now = () => {
-      rmSync(join(folder, 'logs/webhead', ENDED));
+      rmSync(join(folder, 'logs/webhead', CLOSED_SEGMENT));
       return NOW;
     };
-    await cleanLogs({ folders, log, now, hasAgent: false, disk: { ...ROOMY, freeBytes: 0 } });
+    await cleanLogs({ folders, log, now, hasAgent: false, disk: { ...HALF_EMPTY_DISK, freeBytes: 0 } });
     expect(left()).toEqual([]);
   });
 
   test('reports no lost lines on a host without an agent', async () => {
-    write(ENDED, { text: 'a line\n', sentBytes: 0 });
+    write(CLOSED_SEGMENT, { text: 'a line\n', sentBytes: 0 });
     await clean({ hasAgent: false, freeBytes: 0 });
-    expect([left(), told]).toEqual([[], []]);
+    expect([left(), logged]).toEqual([[], []]);
   });
 });

@@ -6,22 +6,22 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { setJournalBack } from '../../app/log-agent/journal-position.ts';
+import { rewindJournal } from '../../app/log-agent/journal-position.ts';
 import { envelopeOf } from './relp-server.ts';
 import {
+  createTestCa,
   JOURNAL_WRITER,
   MACHINE,
-  makeAuthority,
   makeFolders,
   PROGRAM_ENVIRONMENT,
   startAgent,
-  UNPACK_MS_MAX,
+  UNPACK_TIMEOUT_MS,
   unpackPrograms,
   untilArrived,
 } from './rig.ts';
 
 const run = promisify(execFile);
-const TEST_MS_MAX = 180_000;
+const TEST_TIMEOUT_MS = 180_000;
 /** Mounting a test journal needs root. CI runs as root and never skips the test. */
 const isRoot = process.getuid?.() === 0 || process.env['CI'] === 'true';
 if (!isRoot) process.stderr.write('NOT PROVEN: only root can mount a journal; run this file of tests as root\n');
@@ -71,15 +71,15 @@ beforeAll(async () => {
     env: PROGRAM_ENVIRONMENT,
     stdio: ['pipe', 'ignore', 'ignore'],
   });
-}, UNPACK_MS_MAX);
+}, UNPACK_TIMEOUT_MS);
 afterAll(() => rmSync(folder, { recursive: true }));
 
 (isRoot ? test : test.skip)(
   'each entry arrives with its unit, boot id, timestamp in microseconds and severity',
   async () => {
-    const authority = await makeAuthority();
-    const server = await authority.startServer();
-    const secret = await authority.writeAgentSecret(folder);
+    const ca = await createTestCa();
+    const server = await ca.startServer();
+    const secret = await ca.writeAgentSecret(folder);
     const wrapper = ['unshare', '--mount', 'sh', '-c', MOUNT, join(folder, 'logs')];
     const agent = await startAgent({ folders: makeFolders(folder), secret, port: server.port, wrapper });
     try {
@@ -104,7 +104,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
       })),
     );
   },
-  TEST_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test('the cursor is rewound by the given number of entries, and only once', async () => {
@@ -113,7 +113,7 @@ test('the cursor is rewound by the given number of entries, and only once', asyn
     (await run('journalctl', [`--directory=${journal}`, '--quiet', '--output=cat', ...options])).stdout;
   const cursors = await run('journalctl', [`--directory=${journal}`, '--lines=1', '--output=json']);
   writeFileSync(file, JSON.parse(cursors.stdout).__CURSOR);
-  for (const lines of [2, 1]) await setJournalBack(file, { lines, folder: journal });
+  for (const lines of [2, 1]) await rewindJournal(file, { lines, folder: journal });
   const [cursor] = readFileSync(file, 'utf8').split(' ');
   const rest = await read(`--after-cursor=${cursor}`);
   expect(rest.trimEnd().split('\n')).toEqual(ENTRIES.slice(1).map(({ MESSAGE }) => MESSAGE));

@@ -21,7 +21,7 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true }));
 
 const segment = () => join(folders.segments, 'webhead/20261221T101500123Z-7.log');
-const noteSent = (bytes: number) =>
+const markSent = (bytes: number) =>
   writeFileSync(join(folders.positions, 'imfile-state:1'), JSON.stringify({ filename: segment(), curr_offs: bytes }));
 
 test('waits for existing lines, but not for lines written later', async () => {
@@ -30,7 +30,7 @@ test('waits for existing lines, but not for lines written later', async () => {
   const isOver = await Promise.race([waiting, new Promise((resolve) => setTimeout(resolve, 300, 'not yet'))]);
   expect(isOver).toBe('not yet');
   writeFileSync(segment(), 'a line\nanother\n');
-  noteSent(7);
+  markSent(7);
   expect(await waiting).toBe(true);
 });
 

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { readPositions, setBack } from '../../app/log-agent/positions.ts';
+import { readPositions, rewindPositions } from '../../app/log-agent/positions.ts';
 
 let folder: string;
 let segment: string;
@@ -15,12 +15,12 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-const note = (text: string, name = 'imfile-state:17') => writeFileSync(join(folder, 'notes', name), text);
-const noteOffset = (offset: number) =>
-  note(JSON.stringify({ filename: segment, prev_was_nl: 0, curr_offs: offset, strt_offs: offset }));
+const writeState = (text: string, name = 'imfile-state:17') => writeFileSync(join(folder, 'notes', name), text);
+const saveOffset = (offset: number) =>
+  writeState(JSON.stringify({ filename: segment, prev_was_nl: 0, curr_offs: offset, strt_offs: offset }));
 
 async function offsetAfter(lines: number): Promise<number | undefined> {
-  await setBack(join(folder, 'notes'), lines);
+  await rewindPositions(join(folder, 'notes'), lines);
   return (await readPositions(join(folder, 'notes')))[0]?.offset;
 }
 
@@ -33,28 +33,28 @@ test.each([
   ['the start of a very long line', `${'a'.repeat(100_000)}\n${'b'.repeat(100_000)}\nc\n`, 200_004, 2, 100_001],
 ])('rewinds to %s', async (_what, text, offset, lines, expected) => {
   writeFileSync(segment, text);
-  noteOffset(offset);
+  saveOffset(offset);
   expect(await offsetAfter(lines)).toBe(expected);
 });
 
 test('rewinds only once until the agent saves a new offset', async () => {
   writeFileSync(segment, 'one\ntwo\nthree\n');
-  noteOffset(14);
+  saveOffset(14);
   expect([await offsetAfter(1), await offsetAfter(1)]).toEqual([8, 8]);
-  noteOffset(14);
+  saveOffset(14);
   expect(await offsetAfter(2)).toBe(4);
 });
 
 test('deletes the state file of a missing segment, whose inode can be reused', async () => {
-  noteOffset(14);
+  saveOffset(14);
   expect(await offsetAfter(1)).toBeUndefined();
   expect(readdirSync(join(folder, 'notes'))).toEqual([]);
 });
 
 test('ignores corrupt state files and a missing directory', async () => {
-  note('');
-  note('{ "filename": "/var/lo', 'imfile-state:18');
-  note('{ "filename": 17 }', 'imfile-state:19');
+  writeState('');
+  writeState('{ "filename": "/var/lo', 'imfile-state:18');
+  writeState('{ "filename": 17 }', 'imfile-state:19');
   expect(await readPositions(join(folder, 'notes'))).toEqual([]);
   expect(await readPositions(join(folder, 'nowhere'))).toEqual([]);
 });

@@ -92,8 +92,8 @@ function takeFrames(socket: TLSSocket, keep: (text: string) => void): void {
     for (let frame = firstFrame(waiting); frame !== undefined; frame = firstFrame(waiting)) {
       waiting = waiting.subarray(frame.length);
       if (frame.command === 'syslog') keep(frame.data);
-      const answer = frame.command === 'open' ? WELCOME : '200 OK';
-      socket.write(`${frame.transaction} rsp ${answer.length} ${answer}\n`);
+      const response = frame.command === 'open' ? WELCOME : '200 OK';
+      socket.write(`${frame.transaction} rsp ${response.length} ${response}\n`);
       if (frame.command === 'close') socket.end('0 serverclose 0\n');
     }
   });

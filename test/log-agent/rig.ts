@@ -7,11 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { LOG_FOLDERS, type LogFolders } from '../../app/log-agent/folders.ts';
 import { prepareLogAgent } from '../../app/log-agent/prepare.ts';
-import {
-  type CertifiedKey,
-  createAuthority,
-  createNodeCertificate,
-} from '../../app/operator/keys/ring-certificates.ts';
+import { type CertifiedKey, createCa, createNodeCertificate } from '../../app/operator/keys/ring-certificates.ts';
 import type { Log } from '../../app/platform/log.ts';
 import { readUnit } from '../support/unit-file.ts';
 import { until } from '../support/until.ts';
@@ -22,11 +18,11 @@ const UNIT = 'picl-idp-log-agent.service';
 const ADDRESS = '127.0.0.1';
 export const MACHINE = 'i-0123456789abcdef0';
 /** Includes downloading the programs on first use. */
-export const UNPACK_MS_MAX = 180_000;
+export const UNPACK_TIMEOUT_MS = 180_000;
 /** Enough for a few thousand lines on a busy host. */
-const ARRIVAL_MS_MAX = 120_000;
+const ARRIVAL_TIMEOUT_MS = 120_000;
 /** The stop timeout of the agent's unit. */
-const STOP_MS_MAX = 20_000;
+const STOP_TIMEOUT_MS = 20_000;
 
 const PROGRAMS = join(process.cwd(), '.cache/log-agent');
 const LIBRARIES = join(PROGRAMS, 'usr/lib', `${process.arch === 'arm64' ? 'aarch64' : 'x86_64'}-linux-gnu`);
@@ -53,7 +49,7 @@ export function makeFolders(folder: string): LogFolders {
   return folders;
 }
 
-export interface Authority {
+export interface TestCa {
   /** Starts a server with a certificate from this CA. @param port 0 picks a free port. */
   startServer(port?: number): Promise<RelpServer>;
   /** These write an agent's or a router's certificate secret. @returns the secret reference for settings. */
@@ -61,9 +57,9 @@ export interface Authority {
   writeRouterSecret(folder: string): Promise<string>;
 }
 
-export async function makeAuthority(): Promise<Authority> {
+export async function createTestCa(): Promise<TestCa> {
   const now = Date.now();
-  const authority = await createAuthority('logs of a test', now);
+  const authority = await createCa('logs of a test', now);
   const certify = (name: string): Promise<CertifiedKey> =>
     createNodeCertificate(authority, { address: ADDRESS, domainNames: [name] }, now);
   const authorityPem = authority.certificatePem;
@@ -116,9 +112,9 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   rmSync(processIdFile, { force: true });
   const [program = '', ...parameters] = [...wrapper, 'sh', '-c', commandOfUnit(folders, processIdFile)];
   const child = spawn(program, parameters, { env: PROGRAM_ENVIRONMENT, stdio: ['ignore', 'pipe', 'inherit'] });
-  let said = '';
+  let output = '';
   child.stdout.on('data', (chunk: Buffer) => {
-    said += chunk;
+    output += chunk;
   });
   const ended = once(child, 'exit').then(([code]) => code as number | null);
   await until('the agent', () => existsSync(processIdFile) || child.exitCode !== null);
@@ -127,7 +123,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     await endProcess(processId, signal);
     await ended;
   };
-  return { said: () => said, ended, end };
+  return { said: () => output, ended, end };
 }
 
 /** Returns the unit's command, rewritten for the test's directories and the unpacked programs. */
@@ -158,7 +154,7 @@ async function endProcess(processId: number, signal: 'SIGTERM' | 'SIGKILL'): Pro
   };
   if (isGone()) return;
   process.kill(processId, signal);
-  await until('the agent to exit', isGone, { msMax: STOP_MS_MAX }).catch(() => process.kill(processId, 'SIGKILL'));
+  await until('the agent to exit', isGone, { msMax: STOP_TIMEOUT_MS }).catch(() => process.kill(processId, 'SIGKILL'));
   await until('the agent to exit', isGone);
 }
 
@@ -177,7 +173,7 @@ export async function untilArrived(server: RelpServer, lines: readonly string[])
       }
       return missing.size === 0;
     },
-    { msMax: ARRIVAL_MS_MAX, everyMs: 100 },
+    { msMax: ARRIVAL_TIMEOUT_MS, everyMs: 100 },
   );
   return times;
 }

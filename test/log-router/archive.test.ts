@@ -7,7 +7,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { pino } from 'pino';
-import { beginObject } from '../../app/log-router/archive/object-file.ts';
+import { createObjectWriter } from '../../app/log-router/archive/object-file.ts';
 import { sendToArchive } from '../../app/log-router/archive/send-to-archive.ts';
 import { openBucket } from '../../app/log-router/archive/store-object.ts';
 import { createRequestSigner } from '../../app/log-router/aws-requests.ts';
@@ -136,7 +136,7 @@ test('add() rejects if the file write fails under backpressure', async () => {
   const path = join(folder, 'pipe');
   expect(spawnSync('mkfifo', [path]).status).toBe(0);
   const reader = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
-  const adding = beginObject(path).add(randomBytes(2 ** 20).toString('hex'));
+  const adding = createObjectWriter(path).add(randomBytes(2 ** 20).toString('hex'));
   const outcome = expect(adding).rejects.toThrow('EPIPE');
   await until('the first bytes', () => hasBytes(reader));
   closeSync(reader);

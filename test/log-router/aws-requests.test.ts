@@ -3,7 +3,7 @@
 import { expect, test } from '@jest/globals';
 import { bucketUrl, createRequestSigner } from '../../app/log-router/aws-requests.ts';
 
-const NOTHING = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855';
+const EMPTY_BODY_HASH = 'e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855';
 const credentials = async () => ({
   accessKeyId: 'AKIAIOSFODNN7EXAMPLE',
   secretAccessKey: 'wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY',
@@ -13,7 +13,7 @@ test('a request to S3 has the signature of the documented example', async () => 
   const now = () => Date.parse('2013-05-24T00:00:00Z');
   const sign = await createRequestSigner({ service: 's3', region: 'us-east-1', credentials, now });
   const url = new URL('https://examplebucket.s3.amazonaws.com/test.txt');
-  const headers = await sign({ method: 'GET', url, headers: { range: 'bytes=0-9' }, bodyHash: NOTHING });
+  const headers = await sign({ method: 'GET', url, headers: { range: 'bytes=0-9' }, bodyHash: EMPTY_BODY_HASH });
   expect(headers['authorization']).toBe(
     [
       'AWS4-HMAC-SHA256 Credential=AKIAIOSFODNN7EXAMPLE/20130524/us-east-1/s3/aws4_request',

@@ -1,14 +1,14 @@
 /** Tests the conversion of agents' frames into OpenSearch documents. */
 
 import { describe, expect, test } from '@jest/globals';
-import { documentOf } from '../../app/log-router/documents.ts';
+import { toLogDocument } from '../../app/log-router/documents.ts';
 
 const ARRIVED_AT = Date.parse('2026-12-23T08:00:00.000Z');
 const ORIGIN = { machine: 'i-0123', role: 'ring-node', region: 'us-east-1', release: 'abcdef012345' };
 const FILE = 'ring-node/20261222T101500123Z-4711.log';
 
 const read = (frame: object | string, arrivedAt = ARRIVED_AT) =>
-  documentOf({ frame: Buffer.from(typeof frame === 'string' ? frame : JSON.stringify(frame)), arrivedAt });
+  toLogDocument({ frame: Buffer.from(typeof frame === 'string' ? frame : JSON.stringify(frame)), arrivedAt });
 
 test("a JSON line keeps its fields, id and time, and gets the agent's origin fields", () => {
   const line = { level: 30, time: '2026-12-22T11:00:00.000Z', id: 'a1-7', msg: 'listening', port: 443, role: 'forged' };

@@ -11,9 +11,9 @@ export interface FakeSearch {
   readonly bulks: readonly number[];
   hasTemplate: boolean;
   /** The number of requests for the index template. */
-  templateQuestions: number;
+  templateRequests: number;
   /** Failures to inject into the next bulk requests, in order. */
-  readonly nextAnswers: BulkAnswer[];
+  readonly nextFailures: BulkFailure[];
   /** Bulk requests that contain this text get status 413. */
   tooLarge: string | undefined;
   /** Returns a per-item error for a document, or undefined to accept it. */
@@ -21,7 +21,7 @@ export interface FakeSearch {
   close(): void;
 }
 
-type BulkAnswer =
+type BulkFailure =
   /** Rejects the whole request. */
   | { readonly status: number }
   /** Drops the connection before or after storing the lines. */
@@ -40,10 +40,10 @@ export async function startFakeSearch(): Promise<FakeSearch> {
     return { status: 201 };
   };
 
-  const answerBulk = (body: string, response: ServerResponse) => {
+  const handleBulk = (body: string, response: ServerResponse) => {
     const rows = body.split('\n').slice(0, -1);
     bulks.push(rows.length / 2);
-    const next = search.nextAnswers.shift();
+    const next = search.nextFailures.shift();
     if (search.tooLarge !== undefined && body.includes(search.tooLarge)) return void response.writeHead(413).end('{}');
     if (next !== undefined && 'status' in next) return void response.writeHead(next.status).end('{}');
     if (next?.drops === 'before') return void response.destroy();
@@ -56,8 +56,8 @@ export async function startFakeSearch(): Promise<FakeSearch> {
 
   const server = createServer(async (request, response) => {
     const body = await bodyOf(request);
-    if (request.method === 'POST' && request.url?.startsWith('/_bulk') === true) return answerBulk(body, response);
-    search.templateQuestions += 1;
+    if (request.method === 'POST' && request.url?.startsWith('/_bulk') === true) return handleBulk(body, response);
+    search.templateRequests += 1;
     const isKnown = request.url === '/_index_template/picl-idp-lines' && search.hasTemplate;
     response.writeHead(isKnown ? 200 : 404).end('{}');
   });
@@ -67,8 +67,8 @@ export async function startFakeSearch(): Promise<FakeSearch> {
     documents,
     bulks,
     hasTemplate: true,
-    templateQuestions: 0,
-    nextAnswers: [],
+    templateRequests: 0,
+    nextFailures: [],
     tooLarge: undefined,
     judge: () => undefined,
     close: () => {

@@ -2,17 +2,17 @@
 
 import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { documentOf } from '../../app/log-router/documents.ts';
-import { createLineFigures } from '../../app/log-router/metrics/line-figures.ts';
+import { toLogDocument } from '../../app/log-router/documents.ts';
+import { createMetricAggregator } from '../../app/log-router/metrics/line-figures.ts';
 import { isJsonTooDeep } from '../../app/platform/json-depth.ts';
 
 const NOW = Date.parse('2026-12-23T08:00:00.000Z');
 const nested = (depth: number, inner = '') => '['.repeat(depth) + inner + ']'.repeat(depth);
-const read = (frame: string) => documentOf({ frame: Buffer.from(frame), arrivedAt: NOW });
+const read = (frame: string) => toLogDocument({ frame: Buffer.from(frame), arrivedAt: NOW });
 const readLine = (line: string) => read(JSON.stringify({ machine: 'i-1', line }));
 
 function metricsOf(...lines: readonly string[]) {
-  const figures = createLineFigures(() => NOW);
+  const figures = createMetricAggregator(() => NOW);
   for (const line of lines) figures.add(readLine(line));
   return figures.data().map(({ MetricName, StatisticValues }) => [MetricName, StatisticValues?.Sum]);
 }
@@ -70,7 +70,7 @@ test('any envelope becomes a document of bounded depth that can be serialized an
   fc.assert(
     fc.property(fields, fields, fc.boolean(), (origin, own, isJson) => {
       const document = read(`{${[...origin, `"line":${JSON.stringify(isJson ? `{${own}}` : 'text')}`]}}`);
-      createLineFigures(() => NOW).add(document);
+      createMetricAggregator(() => NOW).add(document);
       expect(isJsonTooDeep(JSON.stringify(document.members), 16)).toBe(false);
     }),
   );

@@ -3,11 +3,7 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { connect, type TLSSocket } from 'node:tls';
-import {
-  type CertifiedKey,
-  createAuthority,
-  createNodeCertificate,
-} from '../../app/operator/keys/ring-certificates.ts';
+import { type CertifiedKey, createCa, createNodeCertificate } from '../../app/operator/keys/ring-certificates.ts';
 
 const ROUTER_NAME = 'logs.internal.example.org';
 
@@ -22,7 +18,7 @@ export interface LogIdentities {
 /** Creates a CA with router and agent certificates, and writes the router's secret into the folder. */
 export async function makeIdentities(folder: string): Promise<LogIdentities> {
   const now = Date.now();
-  const authority = await createAuthority('logs', now);
+  const authority = await createCa('logs', now);
   const certify = (name: string) =>
     createNodeCertificate(authority, { address: '127.0.0.1', domainNames: [name] }, now);
   const [router, agent] = await Promise.all([certify(ROUTER_NAME), certify('agent.logs.internal.example.org')]);
@@ -40,7 +36,7 @@ export async function writeIdentity(path: string, authority: CertifiedKey, own: 
 export interface LineSender {
   readonly socket: TLSSocket;
   /** The router's most recent responses, as raw text. */
-  answers(): string;
+  responses(): string;
   /** Sends lines without waiting for acknowledgements. */
   send(lines: readonly string[]): void;
   /** The number of acknowledged lines. */
@@ -61,11 +57,11 @@ export async function openSender(
     cert: agent.certificatePem,
     key: agent.privateKeyPem,
   });
-  let answers = '';
+  let responses = '';
   let acknowledged = 0;
   let number = 1;
   socket.on('data', (bytes) => {
-    answers = (answers + bytes.toString()).slice(-10_000);
+    responses = (responses + bytes.toString()).slice(-10_000);
     acknowledged += bytes.toString('latin1').split('rsp 6 200 OK\n').length - 1;
   });
   const closed = new Promise<void>((resolve) => socket.once('close', () => resolve()));
@@ -79,7 +75,7 @@ export async function openSender(
   socket.write(`1 open ${offer.length} ${offer}\n`);
   return {
     socket,
-    answers: () => answers,
+    responses: () => responses,
     acknowledged: () => acknowledged,
     closed,
     send: (lines) => {

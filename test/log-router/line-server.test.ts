@@ -48,14 +48,14 @@ test('acknowledges lines only after they are stored', async () => {
   mayStore = disk.promise;
   const sender = await openSender(server.port, ours);
   sender.send(['a', 'b\nc', 'ä']);
-  await until('the response to open', () => sender.answers().includes('commands=syslog'));
+  await until('the response to open', () => sender.responses().includes('commands=syslog'));
   expect([stored, sender.acknowledged()]).toEqual([[], 0]);
   disk.resolve();
   await until('three acknowledgements', () => sender.acknowledged() === 3);
   expect(stored).toEqual(['a', 'b\nc', 'ä']);
   sender.socket.end('9 close 0\n');
   await sender.closed;
-  expect(sender.answers()).toMatch(/9 rsp 0\n0 serverclose 0\n$/);
+  expect(sender.responses()).toMatch(/9 rsp 0\n0 serverclose 0\n$/);
 });
 
 test('disconnects without acknowledging if lines cannot be stored', async () => {
@@ -118,7 +118,7 @@ test('on shutdown, stores received lines and sends serverclose', async () => {
   await until('an acknowledgement', () => sender.acknowledged() === 1);
   await server.close();
   await sender.closed;
-  expect(sender.answers()).toMatch(/0 serverclose 0\n$/);
+  expect(sender.responses()).toMatch(/0 serverclose 0\n$/);
 });
 
 test('stalled and malformed frames stay within the 64 MiB limit and do not block other senders', async () => {

@@ -98,17 +98,20 @@ test('publishes Cassandra metrics per node, except lost hints, which are per reg
     line({ well: true, figures: { ...figures, node: 'ring-2', volume: null } }),
   ]);
   await until('the metrics', () => found('HintsNotKept').length > 0);
-  const told = ({ Dimensions, StatisticValues }: MetricDatum) => [Dimensions?.[0]?.Value, StatisticValues?.Maximum];
-  expect(found('NodeWell').map(told)).toEqual([
+  const nodeAndMaximum = ({ Dimensions, StatisticValues }: MetricDatum) => [
+    Dimensions?.[0]?.Value,
+    StatisticValues?.Maximum,
+  ];
+  expect(found('NodeWell').map(nodeAndMaximum)).toEqual([
     ['ring-1', 0],
     ['ring-2', 1],
   ]);
-  expect(found('CertificateDays').map(told)).toEqual([
+  expect(found('CertificateDays').map(nodeAndMaximum)).toEqual([
     ['ring-1', 59],
     ['ring-2', 59],
   ]);
-  expect(found('VolumeUsedPercent').map(told)).toEqual([['ring-1', 71]]);
-  expect(found('HintsNotKept').map(told)).toEqual([[undefined, 6]]);
+  expect(found('VolumeUsedPercent').map(nodeAndMaximum)).toEqual([['ring-1', 71]]);
+  expect(found('HintsNotKept').map(nodeAndMaximum)).toEqual([[undefined, 6]]);
 });
 
 test('losses that are reported late are sent without a timestamp, so that their alarms see them', async () => {

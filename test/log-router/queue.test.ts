@@ -5,7 +5,7 @@ import { appendFile, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'nod
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { pino } from 'pino';
-import { createBell } from '../../app/log-router/bell.ts';
+import { createNotifier } from '../../app/log-router/bell.ts';
 import { findFiles } from '../../app/log-router/queue/files.ts';
 import { openQueue, type Queue } from '../../app/log-router/queue/open-queue.ts';
 import { positionFile } from '../../app/log-router/queue/position-file.ts';
@@ -128,7 +128,13 @@ test('an optional reader continues if its next file is deleted concurrently', as
   }
   const files = await findFiles(folder);
   const position = positionFile(folder, 'metrics');
-  const { reader } = await createReader({ files, position, bell: createBell(), onFinished: async () => {}, log });
+  const { reader } = await createReader({
+    files,
+    position,
+    notifier: createNotifier(),
+    onFinished: async () => {},
+    log,
+  });
   const [reading, waiting] = [reader.read(MIB), reader.waiting()];
   rmSync(files.shift()?.path ?? '');
   expect(await reading).toEqual([]);
@@ -141,13 +147,13 @@ test('a full queue blocks appends until space is freed, and loses nothing', asyn
   const queue = await openHere({ bytesMax: 40 * MIB });
   const reader = await queue.openReader('search');
   for (let count = 0; count < 39; count += 1) await queue.append([Buffer.alloc(MIB, count)]);
-  let isTaken = false;
+  let isAppended = false;
   const late = queue.append([Buffer.alloc(MIB, 39)]).then(() => {
-    isTaken = true;
+    isAppended = true;
   });
   const read = await readAll(reader);
   expect(read).toHaveLength(39);
-  expect(isTaken).toBe(false);
+  expect(isAppended).toBe(false);
   await reader.finish(read.at(-1)?.end ?? 0);
   await late;
   expect(await readAll(reader)).toHaveLength(1);

@@ -2,7 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { answerTo, createFrameReader, FRAME_BYTES_MAX } from '../../app/log-router/relp.ts';
+import { createFrameReader, FRAME_BYTES_MAX, responseTo } from '../../app/log-router/relp.ts';
 
 const read = (...parts: string[]) => {
   const reader = createFrameReader();
@@ -37,10 +37,10 @@ test.each([
 ])('rejects %j', (text, message) => expect(() => read(text)).toThrow(message));
 
 test("each response carries its command's transaction number", () => {
-  expect(answerTo({ number: '2', command: 'syslog' })).toBe('2 rsp 6 200 OK\n');
-  expect(answerTo({ number: '3', command: 'close' })).toBe('3 rsp 0\n');
-  expect(answerTo({ number: '4', command: 'starttls' })).toBe('4 rsp 33 500 command starttls is not known\n');
-  const opened = answerTo({ number: '1', command: 'open' });
+  expect(responseTo({ number: '2', command: 'syslog' })).toBe('2 rsp 6 200 OK\n');
+  expect(responseTo({ number: '3', command: 'close' })).toBe('3 rsp 0\n');
+  expect(responseTo({ number: '4', command: 'starttls' })).toBe('4 rsp 33 500 command starttls is not known\n');
+  const opened = responseTo({ number: '1', command: 'open' });
   expect(opened).toMatch(/^1 rsp \d+ 200 OK\nrelp_version=0\n/);
   expect(read(opened)).toHaveLength(1);
 });

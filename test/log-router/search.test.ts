@@ -4,7 +4,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { pino } from 'pino';
-import { documentOf } from '../../app/log-router/documents.ts';
+import { toLogDocument } from '../../app/log-router/documents.ts';
 import { openQueue, type Queue } from '../../app/log-router/queue/open-queue.ts';
 import type { QueueReader } from '../../app/log-router/queue/reader.ts';
 import { createSearchClient, type LineToStore } from '../../app/log-router/search/client.ts';
@@ -23,7 +23,7 @@ let folder = '';
 let search: FakeSearch;
 let queue: Queue;
 let reader: QueueReader;
-let later: Queue;
+let retryQueue: Queue;
 let postponed: QueueReader;
 let refused: RefusedLines;
 let stop: () => Promise<void>;
@@ -34,8 +34,8 @@ beforeEach(async () => {
   queue = await openQueue({ folder, bytesMax: 1e9, now: () => NOW, log });
   reader = await queue.openReader('search');
   // The retry queue's clock is a day ahead, to simulate a long postponement.
-  later = await openQueue({ folder: join(folder, 'postponed'), bytesMax: 1e9, now: () => NOW + 86_400_000, log });
-  postponed = await later.openReader('search');
+  retryQueue = await openQueue({ folder: join(folder, 'postponed'), bytesMax: 1e9, now: () => NOW + 86_400_000, log });
+  postponed = await retryQueue.openReader('search');
   refused = createRefusedLines(folder);
   stop = start();
 });
@@ -43,7 +43,7 @@ beforeEach(async () => {
 afterEach(async () => {
   await stop();
   await queue.close();
-  await later.close();
+  await retryQueue.close();
   search.close();
   await rm(folder, { recursive: true });
 });
@@ -51,7 +51,7 @@ afterEach(async () => {
 function start(): () => Promise<void> {
   const ending = new AbortController();
   const client = createSearchClient({ url: search.url, sign: undefined, connectionsMax: 5, callMsMax: 60_000 });
-  const postpone = (lines: readonly LineToStore[]) => later.appendAgain(lines.map(({ source }) => source));
+  const postpone = (lines: readonly LineToStore[]) => retryQueue.appendAgain(lines.map(({ source }) => source));
   const { signal } = ending;
   const common = { client, deliver: createDelivery({ client, refused, postpone, log }), daysKept: 14, signal, log };
   const running = [
@@ -61,7 +61,7 @@ function start(): () => Promise<void> {
   return async () => {
     ending.abort();
     queue.wake();
-    later.wake();
+    retryQueue.wake();
     await client.close();
     await Promise.all(running);
   };
@@ -70,22 +70,22 @@ function start(): () => Promise<void> {
 const line = (id: string, fields: object = {}) =>
   Buffer.from(envelope({ id, time: '2026-12-22T11:00:00.000Z', msg: 'said', ...fields }));
 const lines = (count: number) => Array.from({ length: count }, (_, index) => line(`a-${index}`));
-const allPassed = () =>
+const untilDrained = () =>
   until('empty queues', async () => (await reader.waiting()).bytes + (await postponed.waiting()).bytes === 0);
 const idsFound = () => [...search.documents.keys()].map((key) => key.split(' ')[1]);
 
 test('indexes each line in the index for its date', async () => {
   await queue.append([line('a-1', { msg: 'listening' }), line('a-2', { time: '2026-12-21T23:59:59.999Z' })]);
-  await allPassed();
+  await untilDrained();
   expect([...search.documents.keys()]).toEqual(['picl-idp-lines-2026.12.22 a-1', 'picl-idp-lines-2026.12.21 a-2']);
   expect(search.documents.get('picl-idp-lines-2026.12.22 a-1')).toMatchObject({ msg: 'listening', role: 'webhead' });
 });
 
 test('indexes a duplicate line only once', async () => {
   await queue.append([line('a-1'), line('a-1')]);
-  await allPassed();
+  await untilDrained();
   await queue.append([line('a-1')]);
-  await allPassed();
+  await untilDrained();
   expect(idsFound()).toEqual(['a-1']);
 });
 
@@ -97,10 +97,10 @@ test.each([
   ['drops the connection after it has stored', [{ drops: 'after' as const }]],
   ['finds the request too large', [{ status: 413 }, { status: 413 }]],
   ['finds the request malformed', [{ status: 400 }]],
-])('no line is lost when OpenSearch %s', async (_, answers) => {
-  search.nextAnswers.push(...answers);
+])('no line is lost when OpenSearch %s', async (_, failures) => {
+  search.nextFailures.push(...failures);
   await queue.append(lines(20));
-  await allPassed();
+  await untilDrained();
   expect(search.documents.size).toBe(20);
   expect(refused.takeCount()).toBe(0);
 });
@@ -117,7 +117,7 @@ test.each([
   await until('retries', () => search.bulks.length > 2);
   expect(search.bulks.slice(0, 3)).toEqual([10, 1, 1]);
   search.judge = () => undefined;
-  await allPassed();
+  await untilDrained();
   expect(search.documents.size).toBe(10);
 });
 
@@ -127,8 +127,8 @@ test('a postponed line keeps its id and index, even without an envelope', async 
   await queue.append([line('a-1'), text]);
   await until('the postponed line', async () => (await postponed.waiting()).bytes > 0);
   search.judge = () => undefined;
-  await allPassed();
-  const { id } = documentOf({ frame: text, arrivedAt: NOW });
+  await untilDrained();
+  const { id } = toLogDocument({ frame: text, arrivedAt: NOW });
   expect([...search.documents.keys()]).toContain(`picl-idp-lines-2026.12.22 ${id}`);
 });
 
@@ -143,7 +143,7 @@ test('a write-blocked index does not block lines for other indices', async () =>
   await until('an empty first queue', async () => (await reader.waiting()).bytes === 0);
   expect(idsFound()).toHaveLength(12);
   search.judge = () => undefined;
-  await allPassed();
+  await untilDrained();
   expect(search.documents.size).toBe(24);
   expect(refused.takeCount()).toBe(0);
 });
@@ -152,7 +152,7 @@ test('a permanently rejected line is saved and counted, and the others are index
   search.judge = (document) =>
     document.includes('"a-3"') ? { status: 400, type: 'mapper_parsing_exception' } : undefined;
   await queue.append(lines(10));
-  await allPassed();
+  await untilDrained();
   expect(search.documents.size).toBe(9);
   expect(refused.takeCount()).toBe(1);
   const kept = await readFile(join(folder, 'refused-lines.json'), 'utf8');
@@ -163,8 +163,8 @@ test('a permanently rejected line is saved and counted, and the others are index
 });
 
 test('a failure to save rejected lines blocks nothing and is logged once', async () => {
-  const said: string[] = [];
-  const loud = pino({}, { write: (text: string) => void said.push(JSON.parse(text).msg) });
+  const messages: string[] = [];
+  const loud = pino({}, { write: (text: string) => void messages.push(JSON.parse(text).msg) });
   const nowhere = createRefusedLines(join(folder, 'missing'));
   const client = createSearchClient({ url: search.url, sign: undefined, connectionsMax: 1 });
   const deliver = createDelivery({ client, refused: nowhere, postpone: async () => {}, log: loud });
@@ -174,7 +174,7 @@ test('a failure to save rejected lines blocks nothing and is logged once', async
     await deliver([{ id, writtenAt: NOW, text: '{}', source }], new AbortController().signal);
   await client.close();
   expect(nowhere.takeCount()).toBe(3);
-  expect(said).toEqual(['OpenSearch permanently rejected a line', 'cannot save rejected lines']);
+  expect(messages).toEqual(['OpenSearch permanently rejected a line', 'cannot save rejected lines']);
 });
 
 test.each([
@@ -199,7 +199,7 @@ test.each([
     await queue.append([line(`other-${others}`)]);
     return refused.takeCount() === 1;
   });
-  await allPassed();
+  await untilDrained();
   expect(search.documents.size).toBe(9 + others);
 });
 
@@ -228,13 +228,13 @@ test('sends later bulk requests while the first is pending', async () => {
   }
   expect((await reader.waiting()).bytes).toBeGreaterThan(0);
   first.resolve();
-  await allPassed();
+  await untilDrained();
 });
 
 test('while OpenSearch rejects every request, no line is dropped and bisection stops early', async () => {
-  search.nextAnswers.push(...Array.from({ length: 60 }, () => ({ status: 400 })));
+  search.nextFailures.push(...Array.from({ length: 60 }, () => ({ status: 400 })));
   await queue.append(lines(200));
-  await allPassed();
+  await untilDrained();
   expect(search.documents.size).toBe(200);
   expect(refused.takeCount()).toBe(0);
   // The full batch is sent on the first attempt and again on a retry.
@@ -246,10 +246,10 @@ test('sends nothing until the index template exists', async () => {
   search.hasTemplate = false;
   stop = start();
   await queue.append(lines(3));
-  await until('several template requests', () => search.templateQuestions > 2);
+  await until('several template requests', () => search.templateRequests > 2);
   expect(search.bulks).toEqual([]);
   search.hasTemplate = true;
-  await allPassed();
+  await untilDrained();
   expect(search.documents.size).toBe(3);
 });
 
@@ -258,13 +258,13 @@ test('skips lines older than the retention period', async () => {
     line('old', { time: '2026-12-08T11:59:59.000Z' }),
     line('kept', { time: '2026-12-08T12:00:01.000Z' }),
   ]);
-  await allPassed();
+  await untilDrained();
   expect(idsFound()).toEqual(['kept']);
 });
 
 test('a future timestamp does not create a future index', async () => {
   await queue.append([line('early', { time: '2027-01-22T11:00:00.000Z' })]);
-  await allPassed();
+  await untilDrained();
   expect([...search.documents.keys()]).toEqual(['picl-idp-lines-2026.12.22 early']);
 });
 
@@ -278,6 +278,6 @@ test('resends undelivered lines after a restart', async () => {
   queue = await openQueue({ folder, bytesMax: 1e9, now: () => NOW, log });
   reader = await queue.openReader('search');
   stop = start();
-  await allPassed();
+  await untilDrained();
   expect(search.documents.size).toBe(5);
 });

@@ -2,19 +2,19 @@
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../app/client/client.ts';
-import { AGENT_FIELDS, LINE_FIELDS, OWN_FIELDS } from '../../app/platform/log-fields.ts';
+import { AGENT_FIELDS, LINE_FIELDS, LOGGER_FIELDS } from '../../app/platform/log-fields.ts';
 import { mailsOf } from '../../tools/prove/services/mailbox.ts';
 import { piclIdp } from '../operator/support/picl-idp.ts';
 import { startBox, type TestBox } from '../support/box.ts';
 import { until } from '../support/until.ts';
 
-const START_MS_MAX = 180_000;
+const START_TIMEOUT_MS = 180_000;
 const EMAIL = 'ada@restmail.test';
 
 let box: TestBox;
 beforeAll(async () => {
-  box = await startBox({ readyMsMax: START_MS_MAX });
-}, START_MS_MAX);
+  box = await startBox({ readyMsMax: START_TIMEOUT_MS });
+}, START_TIMEOUT_MS);
 afterAll(() => box?.stop());
 
 const find = async (...options: readonly string[]) => {
@@ -38,13 +38,13 @@ test(
     expect(lines.filter((one) => / dbwriter command .*command=createAccount/.test(one))).toHaveLength(1);
     expect(lines.filter((one) => / dbwriter email sent /.test(one))).toHaveLength(1);
   },
-  START_MS_MAX,
+  START_TIMEOUT_MS,
 );
 
 test('every line has a unique id and only declared fields', async () => {
   const lines = (await find('--json')).map((line): object => JSON.parse(line));
   expect(new Set(lines.map((line) => 'id' in line && line.id)).size).toBe(lines.length);
-  const described = { ...OWN_FIELDS, ...LINE_FIELDS };
+  const described = { ...LOGGER_FIELDS, ...LINE_FIELDS };
   const names = new Set(lines.flatMap((line) => Object.keys(line)));
   names.delete('err');
   expect([...names].filter((name) => !(name in described) || name in AGENT_FIELDS)).toEqual([]);
@@ -61,5 +61,5 @@ test(
     expect(printed.filter((line) => line.includes('"msg":"stopping"')).length).toBeGreaterThan(3);
     expect((await find('--json')).map(idOf).sort()).toEqual(printed.map(idOf).sort());
   },
-  START_MS_MAX,
+  START_TIMEOUT_MS,
 );

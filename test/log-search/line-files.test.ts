@@ -7,9 +7,9 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { logsCommand } from '../../app/log-search/command.ts';
 import type { Line } from '../../app/log-search/line.ts';
 import { openLineFiles } from '../../app/log-search/line-files.ts';
-import { piclIdp, typed } from '../operator/support/picl-idp.ts';
+import { piclIdp, runInProcess } from '../operator/support/picl-idp.ts';
 import { until } from '../support/until.ts';
-import { COUNTS, QUESTIONS, sampleLines, wordsOf } from './sample-lines.ts';
+import { COUNTS, QUERIES, sampleLines, wordsOf } from './sample-lines.ts';
 
 const ALL = { values: {}, levelMin: 0, since: 0 };
 /** A segment's name consists of its start time and the writer's PID. */
@@ -30,10 +30,11 @@ function writeSample(now = Date.now()) {
   return lines;
 }
 
-const find = (...options: readonly string[]) => typed([logsCommand()], ['logs', 'find', '--files', folder, ...options]);
+const find = (...options: readonly string[]) =>
+  runInProcess([logsCommand()], ['logs', 'find', '--files', folder, ...options]);
 
 describe('find', () => {
-  test.each(QUESTIONS)('$ask', async ({ ask, finds }) => {
+  test.each(QUERIES)('$ask', async ({ ask, finds }) => {
     const lines = writeSample();
     const { stdout } = await find(...wordsOf(ask), '--json');
     expect(stdout.split('\n').slice(0, -1)).toEqual(finds.map((index) => JSON.stringify(lines[index])));
@@ -100,7 +101,7 @@ describe('find', () => {
       stdout: '',
       stderr: expect.stringMatching(/^no matching lines since 20/),
     });
-    const lost = await typed([logsCommand()], ['logs', 'find', '--data', join(folder, 'lost')]);
+    const lost = await runInProcess([logsCommand()], ['logs', 'find', '--data', join(folder, 'lost')]);
     expect(lost).toMatchObject({ code: 1, stderr: expect.stringContaining(`${join(folder, 'lost', 'logs')}: `) });
   });
 });

@@ -118,7 +118,7 @@ export function sampleLines(now: number): readonly SampleLine[] {
 }
 
 /** `logs find` options, and the indexes of the lines that they must match. */
-export const QUESTIONS: readonly { readonly ask: string; readonly finds: readonly number[] }[] = [
+export const QUERIES: readonly { readonly ask: string; readonly finds: readonly number[] }[] = [
   { ask: '--role webhead --errno 201', finds: [4, 5] },
   { ask: '--request lost-1', finds: [3, 4, 5] },
   { ask: '--uid ada', finds: [2, 9] },

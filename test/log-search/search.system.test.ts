@@ -2,15 +2,15 @@
 
 import '../fixtures/mock-regions.ts';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { documentOf } from '../../app/log-router/documents.ts';
+import { toLogDocument } from '../../app/log-router/documents.ts';
 import { createSearchClient, type SearchClient } from '../../app/log-router/search/client.ts';
-import { AGENT_FIELDS, LINE_FIELDS, OWN_FIELDS } from '../../app/platform/log-fields.ts';
+import { AGENT_FIELDS, LINE_FIELDS, LOGGER_FIELDS } from '../../app/platform/log-fields.ts';
 import { logsOfEnvironmentsCommand } from '../../operator/logs/command.ts';
 import { VIEWS } from '../../operator/logs/views.ts';
-import { typed } from '../operator/support/picl-idp.ts';
-import { OPENSEARCH_START_MS_MAX, useOpenSearch } from '../support/opensearch.ts';
+import { runInProcess } from '../operator/support/picl-idp.ts';
+import { OPENSEARCH_START_TIMEOUT_MS, useOpenSearch } from '../support/opensearch.ts';
 import { until } from '../support/until.ts';
-import { COUNTS, QUESTIONS, sampleLines, wordsOf } from './sample-lines.ts';
+import { COUNTS, QUERIES, sampleLines, wordsOf } from './sample-lines.ts';
 
 /** A unique instance id, because other test files share the server. */
 const MACHINE = `i-${process.pid}-${Date.now()}`;
@@ -31,11 +31,11 @@ let client: SearchClient;
 beforeAll(async () => {
   url = await useOpenSearch();
   client = createSearchClient({ url, sign: undefined, connectionsMax: 1 });
-}, OPENSEARCH_START_MS_MAX);
+}, OPENSEARCH_START_TIMEOUT_MS);
 afterAll(() => client?.close());
 
 const logs = (...parameters: readonly string[]) =>
-  typed([logsOfEnvironmentsCommand()], ['logs', ...parameters, '--url', url]);
+  runInProcess([logsOfEnvironmentsCommand()], ['logs', ...parameters, '--url', url]);
 const findMine = (...options: readonly string[]) => logs('find', '--machine', MACHINE, '--json', ...options);
 
 /** Indexes a line as a router would. @returns the bulk item statuses */
@@ -49,22 +49,22 @@ async function send(line: { readonly [field: string]: unknown }, machine = MACHI
     offset: 0,
   };
   const frame = Buffer.from(JSON.stringify({ ...envelope, line: JSON.stringify(line) }));
-  const { id, writtenAt, members } = documentOf({ frame, arrivedAt: NOW });
+  const { id, writtenAt, members } = toLogDocument({ frame, arrivedAt: NOW });
   return store(id, members, writtenAt);
 }
 
 async function store(id: string, members: object, writtenAt = NOW): Promise<readonly number[]> {
   const text = JSON.stringify(members);
-  const answer = await client.add([{ id, writtenAt, text, source: { frame: Buffer.from(text), arrivedAt: NOW } }]);
-  return answer.outcome === 'answered' ? answer.items.map(({ status }) => status) : [];
+  const response = await client.add([{ id, writtenAt, text, source: { frame: Buffer.from(text), arrivedAt: NOW } }]);
+  return response.outcome === 'answered' ? response.items.map(({ status }) => status) : [];
 }
 
-const ask = async (path: string, body?: object) => {
+const post = async (path: string, body?: object) => {
   const headers = { 'content-type': 'application/json' };
-  const answer = await fetch(url + path, { method: 'POST', headers, body: JSON.stringify(body) });
-  return answer.json();
+  const response = await fetch(url + path, { method: 'POST', headers, body: JSON.stringify(body) });
+  return response.json();
 };
-const refresh = () => ask('/_refresh');
+const refresh = () => post('/_refresh');
 
 test('logs init creates the template and is idempotent', async () => {
   expect(await logs('init', 'prod')).toMatchObject({ code: 0, stdout: expect.stringMatching(/^fields of lines: /m) });
@@ -79,7 +79,7 @@ describe('the logs of a failed sign-up', () => {
     await refresh();
   });
 
-  test.each(QUESTIONS)('$ask: matches the same lines as in files', async ({ ask: question, finds }) => {
+  test.each(QUERIES)('$ask: matches the same lines as in files', async ({ ask: question, finds }) => {
     const { stdout } = await findMine(...wordsOf(question));
     const found = stdout
       .split('\n')
@@ -107,7 +107,7 @@ describe('the logs of a failed sign-up', () => {
   test.each(VIEWS)('the saved search $id finds lines and counts them by $countBy', async ({ query, countBy }) => {
     const own = { term: { machine: MACHINE } };
     const counts = countBy.map((field) => [field, { terms: { field, missing: field === 'errno' ? 0 : undefined } }]);
-    const { hits, aggregations } = await ask('/picl-idp-lines/_search', {
+    const { hits, aggregations } = await post('/picl-idp-lines/_search', {
       query: { bool: { filter: [own, { query_string: { query } }] } },
       aggs: Object.fromEntries(counts),
     });
@@ -132,7 +132,7 @@ test('logs search can list, query and delete an index', async () => {
 });
 
 describe('every log field', () => {
-  const fields = Object.entries({ ...LINE_FIELDS, ...AGENT_FIELDS, ...OWN_FIELDS }).filter(
+  const fields = Object.entries({ ...LINE_FIELDS, ...AGENT_FIELDS, ...LOGGER_FIELDS }).filter(
     ([name]) => !['id', 'time', 'machine'].includes(name),
   );
   const lineWith = (sample: (type: keyof typeof VALUES) => unknown, id: string) => {
@@ -155,7 +155,7 @@ describe('every log field', () => {
       const path = type === 'flat_object' ? `${name}.inner` : name;
       const value = type === 'flat_object' ? VALUES[type].inner : VALUES[type];
       const filter = [{ term: { machine } }, { match: { [path]: value } }];
-      if ((await ask('/picl-idp-lines/_count', { query: { bool: { filter } } })).count !== 1) lost.push(name);
+      if ((await post('/picl-idp-lines/_count', { query: { bool: { filter } } })).count !== 1) lost.push(name);
     }
     expect(lost).toEqual([]);
   });

@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { logsCommand } from '../../app/log-search/command.ts';
-import { typed } from '../operator/support/picl-idp.ts';
+import { runInProcess } from '../operator/support/picl-idp.ts';
 import { sampleLines } from './sample-lines.ts';
-import { askingFiles, commandsIn } from './support/written-commands.ts';
+import { commandsIn, toFileSearch } from './support/written-commands.ts';
 
 const PAGES = ['runbook.md', 'commands.md'];
 const commands = PAGES.flatMap((page) =>
@@ -36,6 +36,9 @@ test("the runbook's log commands are extracted", () => expect(commands.length).t
 
 test.each(commands)('$page: $command', async ({ command }) => {
   // Run `tail` as `find`, which takes the same options and exits.
-  const found = await typed([logsCommand()], askingFiles(command, folder, { tail: 'find', ID: 'lost-1', UID: 'ada' }));
+  const found = await runInProcess(
+    [logsCommand()],
+    toFileSearch(command, folder, { tail: 'find', ID: 'lost-1', UID: 'ada' }),
+  );
   expect(found).toMatchObject({ code: 0, stdout: expect.stringMatching(/\w/) });
 });

@@ -5,19 +5,19 @@ import { once } from 'node:events';
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { readSegments } from '../../app/log-agent/segments.ts';
-import { endStalledAgent } from '../../app/log-agent/stalled-agent.ts';
+import { restartStalledAgent } from '../../app/log-agent/stalled-agent.ts';
 import { createLogger } from '../../app/platform/log.ts';
-import { type Agent, type Authority, makeFolders, startAgent } from '../log-agent/rig.ts';
+import { type Agent, makeFolders, startAgent, type TestCa } from '../log-agent/rig.ts';
 
 /** Shifts the clock so that a stalled agent is restarted after 30 seconds instead of the log cleaner's ten minutes. */
-const LESS_PATIENT_MS = 570_000;
-const LOOK_EVERY_MS = 2000;
+const CLOCK_SHIFT_MS = 570_000;
+const STALL_CHECK_INTERVAL_MS = 2000;
 const log = createLogger({ service: 'machine', level: 'silent' });
 
 interface LogMachineOptions {
   readonly name: string;
   readonly folder: string;
-  readonly authority: Authority;
+  readonly authority: TestCa;
   /** The load balancer's port. */
   readonly port: number;
 }
@@ -52,16 +52,16 @@ export async function makeLogMachine({ name, folder, authority, port }: LogMachi
       if (running === started) await keepRunning();
     });
   };
-  let looking: NodeJS.Timeout | undefined;
-  const look = () => endStalledAgent({ folders, log, now: () => Date.now() + LESS_PATIENT_MS });
+  let stallTimer: NodeJS.Timeout | undefined;
+  const checkForStall = () => restartStalledAgent({ folders, log, now: () => Date.now() + CLOCK_SHIFT_MS });
   return {
     startAgent: async () => {
       await keepRunning();
       // Ignore errors, because the agent may exit during the check.
-      looking = setInterval(() => void look().catch(() => undefined), LOOK_EVERY_MS);
+      stallTimer = setInterval(() => void checkForStall().catch(() => undefined), STALL_CHECK_INTERVAL_MS);
     },
     endAgent: async (signal) => {
-      clearInterval(looking);
+      clearInterval(stallTimer);
       const ending = running;
       running = undefined;
       await (await ending)?.end(signal);

@@ -15,7 +15,7 @@ export const IMAGE_WITH_LOGS: StartImage = {
 };
 
 /** Creates both stacks as if the region were the primary, and returns props for a dependent stack. */
-export function logsAlone(environment: Environment, region: Region) {
+export function createLogsFixture(environment: Environment, region: Region) {
   const scope = emptyApp();
   const shared = { environment, region, image: IMAGE_WITH_LOGS };
   const networkStack = new NetworkStack(scope, shared);

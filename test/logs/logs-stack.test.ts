@@ -7,7 +7,7 @@ import { readUserData, scriptOf } from '../../tools/topology/user-data.ts';
 import { LOADTEST, onlyIn, PROD, regionOf, resourcesIn } from '../support/construct-stack.ts';
 import { sharedTopology, stackNamed } from '../topology/support/assembly.ts';
 import { rulesOf } from '../topology/support/rules-of.ts';
-import { logsAlone } from './logs-alone.ts';
+import { createLogsFixture } from './logs-alone.ts';
 
 const DOMAIN = 'AWS::OpenSearchService::Domain';
 const BUCKET = 'AWS::S3::Bucket';
@@ -21,7 +21,7 @@ const domain = onlyIn(east, DOMAIN);
 
 /** Returns the settings files of each router in the primary region. */
 const filesOf = (environment: Environment) =>
-  resourcesIn(logsAlone(environment, regionOf(environment, 0)).logsStack, 'AWS::EC2::LaunchTemplate')
+  resourcesIn(createLogsFixture(environment, regionOf(environment, 0)).logsStack, 'AWS::EC2::LaunchTemplate')
     .map(({ Properties: { LaunchTemplateData: data } }) => readUserData(scriptOf(data.UserData) ?? ''))
     .map(({ files }) => files);
 
@@ -238,7 +238,7 @@ test.each([
   { machines: 4, zones: 2, zoneAwareness: { ZoneAwarenessConfig: { AvailabilityZoneCount: 2 } } },
 ])('$machines OpenSearch instances are spread evenly over $zones zones', ({ machines, zones, zoneAwareness }) => {
   const environment = withSearchMachines(machines);
-  const { logsStack } = logsAlone(environment, regionOf(environment, 0));
+  const { logsStack } = createLogsFixture(environment, regionOf(environment, 0));
   const { ClusterConfig, VPCOptions } = onlyIn(logsStack, DOMAIN).Properties;
   expect(VPCOptions.SubnetIds).toHaveLength(zones);
   expect(ClusterConfig).toMatchObject({ InstanceCount: machines, ...zoneAwareness });
@@ -256,7 +256,7 @@ test("OpenSearch has the same private name in every region, resolved from the pr
 });
 
 test("a secondary region's logs stack cannot be created without the primary's", () =>
-  expect(() => logsAlone(PROD, regionOf(PROD, 1))).toThrow(
+  expect(() => createLogsFixture(PROD, regionOf(PROD, 1))).toThrow(
     new RangeError('us-west-2 has no search subnet in us-west-2a'),
   ));
 

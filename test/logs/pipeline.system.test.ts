@@ -8,10 +8,10 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { logsOfEnvironmentsCommand } from '../../operator/logs/command.ts';
 import { type OpenSearch, startOpenSearch } from '../../tools/opensearch/server.ts';
 import { createRandom } from '../../tools/prove/workload/random.ts';
-import { makeAuthority, unpackPrograms } from '../log-agent/rig.ts';
-import { typed } from '../operator/support/picl-idp.ts';
+import { createTestCa, unpackPrograms } from '../log-agent/rig.ts';
+import { runInProcess } from '../operator/support/picl-idp.ts';
 import { type LogRouterProcess, queueProgress, startLogRouter } from '../support/log-router.ts';
-import { OPENSEARCH_START_MS_MAX } from '../support/opensearch.ts';
+import { OPENSEARCH_START_TIMEOUT_MS } from '../support/opensearch.ts';
 import { SEED } from '../support/seed.ts';
 import { startTcpBalancer, type TcpBalancer } from '../support/tcp-balancer.ts';
 import { until } from '../support/until.ts';
@@ -27,8 +27,8 @@ const BYTES_BETWEEN_KILLS = 300_000;
 const LONG_LINES = 1500;
 const LONG_CHARACTERS = 8000;
 /** Repeated process restarts are slow on a loaded host. */
-const PATIENCE = { msMax: 300_000, everyMs: 50 };
-const TEST_MS_MAX = 1_800_000;
+const POLL_OPTIONS = { msMax: 300_000, everyMs: 50 };
+const TEST_TIMEOUT_MS = 1_800_000;
 
 let folder: string;
 let certificate: string;
@@ -61,8 +61,8 @@ beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'picl-idp-pipeline-'));
   await unpackPrograms();
   await startSearch();
-  await typed([logsOfEnvironmentsCommand()], ['logs', 'init', 'prod', '--url', search?.url ?? '']);
-  const authority = await makeAuthority();
+  await runInProcess([logsOfEnvironmentsCommand()], ['logs', 'init', 'prod', '--url', search?.url ?? '']);
+  const authority = await createTestCa();
   certificate = await authority.writeRouterSecret(folder);
   searchAddress = await startTcpBalancer(() => (search === undefined ? [] : [Number(new URL(search.url).port)]));
   balancer = await startTcpBalancer(() => routers.flatMap((router) => router?.port ?? []));
@@ -75,7 +75,7 @@ beforeAll(async () => {
     }),
   );
   await Promise.all(machines.map((machine) => machine.startAgent()));
-}, OPENSEARCH_START_MS_MAX);
+}, OPENSEARCH_START_TIMEOUT_MS);
 
 afterAll(async () => {
   await Promise.all(machines.map((machine) => machine.endAgent('SIGKILL')));
@@ -87,7 +87,7 @@ afterAll(async () => {
 });
 
 const queues = () => [0, 1].map((router) => queueProgress(queueOf(router)));
-const bytesTaken = () => queues().reduce((sum, { taken }) => sum + taken, 0);
+const bytesReceived = () => queues().reduce((sum, { taken }) => sum + taken, 0);
 const writeEverywhere = (lines: number, characters: number) =>
   Promise.all(machines.map((machine) => machine.writeLines(lines, characters)));
 
@@ -97,13 +97,13 @@ async function idsInSearch(): Promise<readonly string[] | undefined> {
   let after: unknown;
   for (;;) {
     const query = { query: { term: { service: 'webhead' } }, sort: ['id', '_index'], size: 10_000, _source: false };
-    const answer = await fetch(`${search?.url}/picl-idp-lines/_search`, {
+    const response = await fetch(`${search?.url}/picl-idp-lines/_search`, {
       method: 'POST',
       headers: { 'content-type': 'application/json' },
       body: JSON.stringify({ ...query, ...(after === undefined ? {} : { search_after: after }) }),
     });
-    if (!answer.ok) return undefined;
-    const { hits } = (await answer.json()) as { hits: { hits: readonly { sort: readonly [string, string] }[] } };
+    if (!response.ok) return undefined;
+    const { hits } = (await response.json()) as { hits: { hits: readonly { sort: readonly [string, string] }[] } };
     ids.push(...hits.hits.map(({ sort: [id] }) => id));
     after = hits.hits.at(-1)?.sort;
     if (after === undefined) return ids;
@@ -113,19 +113,19 @@ async function idsInSearch(): Promise<readonly string[] | undefined> {
 const expectAllOnce = async () => {
   const written = machines.flatMap((machine) => machine.writtenIds());
   let found: readonly string[] = [];
-  const areThere = async () => {
+  const allIndexed = async () => {
     found = (await idsInSearch()) ?? [];
     return found.length >= written.length;
   };
-  await until('all lines to be indexed', areThere, { ...PATIENCE, everyMs: 1000 });
+  await until('all lines to be indexed', allIndexed, { ...POLL_OPTIONS, everyMs: 1000 });
   expect(found.toSorted()).toEqual(written.toSorted());
   return written.length;
 };
 
 test('OpenSearch runs as an isolated single-node cluster', async () => {
-  const ask = async (path: string) => (await fetch(`${search?.url}${path}`)).json();
-  expect(await ask('/_cluster/health')).toMatchObject({ number_of_nodes: 1 });
-  const { nodes } = (await ask('/_nodes/settings?flat_settings=true')) as { nodes: object };
+  const getJson = async (path: string) => (await fetch(`${search?.url}${path}`)).json();
+  expect(await getJson('/_cluster/health')).toMatchObject({ number_of_nodes: 1 });
+  const { nodes } = (await getJson('/_nodes/settings?flat_settings=true')) as { nodes: object };
   expect(Object.values(nodes)).toMatchObject([
     { settings: { 'discovery.type': 'single-node', 'transport.port': '0' } },
   ]);
@@ -154,9 +154,9 @@ test.each([SEED])(
       .map((event) => ({ event, place: random.fraction() }))
       .toSorted((left, right) => left.place - right.place);
     for (const { event } of events) {
-      const before = bytesTaken();
+      const before = bytesReceived();
       const written = writeEverywhere(LINES, CHARACTERS);
-      await until('lines to reach the routers', () => bytesTaken() > before + BYTES_BETWEEN_KILLS, PATIENCE);
+      await until('lines to reach the routers', () => bytesReceived() > before + BYTES_BETWEEN_KILLS, POLL_OPTIONS);
       await event();
       await written;
     }
@@ -165,7 +165,7 @@ test.each([SEED])(
     await endRouter(1, 'SIGKILL');
     await writeEverywhere(LONG_LINES, LONG_CHARACTERS);
     const waitingBytes = () => queues().map(({ taken, searched }) => taken - searched)[0] ?? 0;
-    await until('a full queue', () => waitingBytes() > 0.85 * QUEUE_BYTES_MAX, PATIENCE);
+    await until('a full queue', () => waitingBytes() > 0.85 * QUEUE_BYTES_MAX, POLL_OPTIONS);
     await killAgent();
     const unsent = await Promise.all(machines.map((machine) => machine.unsentBytes()));
     expect(Math.max(...unsent)).toBeGreaterThan(0);
@@ -175,7 +175,7 @@ test.each([SEED])(
     expect(lines).toBe(machines.length * (events.length * LINES + LONG_LINES));
 
     // Agents that lose their offsets resend everything, which must create no duplicates.
-    const before = bytesTaken();
+    const before = bytesReceived();
     for (const machine of machines) {
       await machine.endAgent('SIGTERM');
       machine.forgetPositions();
@@ -183,10 +183,10 @@ test.each([SEED])(
     }
     const isSent = async () =>
       (await Promise.all(machines.map((machine) => machine.unsentBytes()))).every((bytes) => bytes === 0);
-    await until('all lines sent again', isSent, PATIENCE);
-    await until('the queues to drain', () => queues().every(({ taken, searched }) => taken === searched), PATIENCE);
-    expect(bytesTaken() - before).toBeGreaterThan(machines.length * LONG_LINES * LONG_CHARACTERS);
+    await until('all lines sent again', isSent, POLL_OPTIONS);
+    await until('the queues to drain', () => queues().every(({ taken, searched }) => taken === searched), POLL_OPTIONS);
+    expect(bytesReceived() - before).toBeGreaterThan(machines.length * LONG_LINES * LONG_CHARACTERS);
     await expectAllOnce();
   },
-  TEST_MS_MAX,
+  TEST_TIMEOUT_MS,
 );

@@ -8,16 +8,16 @@ import { DescribeAddressesCommand, DetachVolumeCommand, type EC2Client } from '@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { attach } from '../../app/machine/attach.ts';
 import type { AttachConfig } from '../../app/machine/config.ts';
-import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../tools/moto/moto.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
 import {
   allocateAddress,
   blankDisk,
   createVolume,
   ec2Of,
   type LoopDevice,
-  listeningLog,
   loopDevice,
   nameDevice,
+  recordingLog,
   runInstance,
   startMetadata,
   ZONE,
@@ -26,7 +26,7 @@ import {
 const VOLUME_TAG = { key: 'picl-idp:volume', value: 'dev/box' };
 const ADDRESS_TAG = { key: 'picl-idp:elastic-address', value: 'dev/box' };
 /** Allows for five simulated boots with real system commands on a loaded host. */
-const BOOTS_MS_MAX = 120_000;
+const BOOTS_TIMEOUT_MS = 120_000;
 /** Mounting requires root. CI runs as root and must never skip these tests. */
 const isRoot = process.getuid?.() === 0 || process.env['CI'] === 'true';
 if (!isRoot) process.stderr.write('NOT PROVEN: only root can mount a volume; run this file of tests as root\n');
@@ -39,7 +39,7 @@ beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
   moto = await startMoto();
   ec2 = ec2Of(moto);
-}, MOTO_START_MS_MAX);
+}, MOTO_START_TIMEOUT_MS);
 afterAll(async () => {
   for (const loop of loops) loop.detach();
   ec2?.destroy();
@@ -47,20 +47,20 @@ afterAll(async () => {
   await rm(folder, { recursive: true });
 });
 
-function showDisk(disk: string): LoopDevice {
+function attachDisk(disk: string): LoopDevice {
   const loop = loopDevice(disk);
   loops.push(loop);
   return loop;
 }
 
-function hide(loop: LoopDevice): void {
+function detachDisk(loop: LoopDevice): void {
   loops.splice(loops.indexOf(loop), 1);
   loop.detach();
 }
 
 (isRoot ? describe : describe.skip)('an instance with a volume and an Elastic IP', () => {
   const boot = async (instanceId: string, devicesFolder: string) => {
-    const { log, said } = listeningLog();
+    const { log, said } = recordingLog();
     const config: AttachConfig = {
       ATTACH_REGION: 'us-east-1',
       ATTACH_VOLUME_TAG: VOLUME_TAG,
@@ -90,7 +90,7 @@ function hide(loop: LoopDevice): void {
         { address, msg: 'address associated' },
       ];
 
-      const onFirst = showDisk(disk);
+      const onFirst = attachDisk(disk);
       nameDevice(join(folder, 'first'), volumeId, onFirst.device);
       const firstBoot = await boot(first, join(folder, 'first'));
       expect(firstBoot).toEqual(steps(onFirst.device, { asked: true, made: true, mounted: true }));
@@ -100,11 +100,11 @@ function hide(loop: LoopDevice): void {
       const again = await boot(first, join(folder, 'first'));
       expect(again).toEqual(steps(onFirst.device, { asked: false, made: false, mounted: false }));
 
-      hide(onFirst);
+      detachDisk(onFirst);
       // A mount namespace that another test has just created holds a copy of the mount, and XFS mounts a UUID only once. This removes the copies.
       await rmdir(mountPoint);
       await ec2.send(new DetachVolumeCommand({ VolumeId: volumeId, InstanceId: first }));
-      const onSecond = showDisk(disk);
+      const onSecond = attachDisk(disk);
       nameDevice(join(folder, 'second'), volumeId, onSecond.device);
       const successor = await boot(second, join(folder, 'second'));
       expect(successor).toEqual(steps(onSecond.device, { asked: true, made: false, mounted: true }));
@@ -117,14 +117,14 @@ function hide(loop: LoopDevice): void {
       await boot(second, join(folder, 'second'));
       expect(await bytesOf(mountPoint)).toBeGreaterThan(1.9 * sizeBefore);
 
-      const other = showDisk(blankDisk(join(folder, 'other')));
+      const other = attachDisk(blankDisk(join(folder, 'other')));
       nameDevice(join(folder, 'third'), volumeId, other.device);
       await expect(boot(second, join(folder, 'third'))).rejects.toMatchObject({
         code: 'MOUNT_POINT_TAKEN',
         message: `${onSecond.device} is mounted on ${mountPoint} instead of ${other.device}`,
       });
     },
-    BOOTS_MS_MAX,
+    BOOTS_TIMEOUT_MS,
   );
 });
 
@@ -139,8 +139,8 @@ describe('machine.js', () => {
   const run = async (parameters: readonly string[], settings: Readonly<Record<string, string>>) => {
     const instanceId = await runInstance(ec2);
     const metadata = await startMetadata({ 'instance-id': instanceId, 'placement/availability-zone': ZONE });
-    const leads = { ...moto.environment, AWS_EC2_METADATA_SERVICE_ENDPOINT: metadata.url };
-    const env = { PATH: process.env['PATH'], ...leads, ...settings };
+    const endpoints = { ...moto.environment, AWS_EC2_METADATA_SERVICE_ENDPOINT: metadata.url };
+    const env = { PATH: process.env['PATH'], ...endpoints, ...settings };
     const child = spawn(process.execPath, ['app/machine/main.ts', ...parameters], { env });
     let [stdout, stderr] = ['', ''];
     child.stdout.on('data', (chunk) => {

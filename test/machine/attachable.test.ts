@@ -5,7 +5,7 @@ import {
   type Attachable,
   type AttachableKind,
   type Attachment,
-  attachableInZone,
+  findAttachableInZone,
   nextAttachStep,
 } from '../../app/machine/attachable.ts';
 
@@ -17,18 +17,22 @@ const VOLUME: AttachableKind = {
   ambiguous: 'VOLUME_AMBIGUOUS',
   notAttached: 'VOLUME_NOT_ATTACHED',
 };
-const ASKED = { kind: VOLUME, tag: { key: 'picl-idp:volume', value: 'log-router-1' }, zone: 'us-east-1a' };
-const HERE: Attachable = { id: 'vol-1', zone: 'us-east-1a', state: 'available', attachments: [] };
+const TARGET = { kind: VOLUME, tag: { key: 'picl-idp:volume', value: 'log-router-1' }, zone: 'us-east-1a' };
+const LOCAL_VOLUME: Attachable = { id: 'vol-1', zone: 'us-east-1a', state: 'available', attachments: [] };
 
 describe('volume selection', () => {
   test("picks the volume in the instance's zone", () =>
-    expect(attachableInZone([{ ...HERE, id: 'vol-2', zone: 'us-east-1b' }, HERE], ASKED)).toBe(HERE));
+    expect(findAttachableInZone([{ ...LOCAL_VOLUME, id: 'vol-2', zone: 'us-east-1b' }, LOCAL_VOLUME], TARGET)).toBe(
+      LOCAL_VOLUME,
+    ));
 
   test('ignores a volume that is being deleted', () =>
-    expect(attachableInZone([{ ...HERE, id: 'vol-0', state: 'deleting' }, HERE], ASKED)).toBe(HERE));
+    expect(findAttachableInZone([{ ...LOCAL_VOLUME, id: 'vol-0', state: 'deleting' }, LOCAL_VOLUME], TARGET)).toBe(
+      LOCAL_VOLUME,
+    ));
 
   test('fails if two volumes match', () =>
-    expect(() => attachableInZone([HERE, { ...HERE, id: 'vol-2' }], ASKED)).toThrow(
+    expect(() => findAttachableInZone([LOCAL_VOLUME, { ...LOCAL_VOLUME, id: 'vol-2' }], TARGET)).toThrow(
       'expected one volume with the tag picl-idp:volume=log-router-1 in zone us-east-1a, found 2: vol-1, vol-2',
     ));
 });

@@ -10,11 +10,11 @@ import {
 } from '@aws-sdk/client-ec2';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { associateAddress, attachVolume, type Tag } from '../../app/machine/ec2.ts';
-import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../tools/moto/moto.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
 import { until } from '../support/until.ts';
-import { allocateAddress, createVolume, ec2Of, listeningLog, runInstance, ZONE } from './rig.ts';
+import { allocateAddress, createVolume, ec2Of, recordingLog, runInstance, ZONE } from './rig.ts';
 
-const ENOUGH_MS = 60_000;
+const DEFAULT_WAIT_MS = 60_000;
 const POLL_EVERY_MS = 5;
 
 let moto: Moto;
@@ -23,7 +23,7 @@ let tags = 0;
 beforeAll(async () => {
   moto = await startMoto();
   ec2 = ec2Of(moto);
-}, MOTO_START_MS_MAX);
+}, MOTO_START_TIMEOUT_MS);
 afterAll(async () => {
   ec2?.destroy();
   await moto?.stop();
@@ -35,10 +35,10 @@ function newTag(key = 'picl-idp:volume'): Tag {
   return { key, value: `test/${tags}` };
 }
 
-function attachTo(instanceId: string, tag: Tag, { waitMs = ENOUGH_MS, client = ec2 } = {}) {
-  const { log, said } = listeningLog();
-  const patience = { endsAt: Date.now() + waitMs, pollEveryMs: POLL_EVERY_MS, now: Date.now };
-  return { said, attached: attachVolume({ ec2: client, log }, { tag, zone: ZONE, instanceId }, patience) };
+function attachTo(instanceId: string, tag: Tag, { waitMs = DEFAULT_WAIT_MS, client = ec2 } = {}) {
+  const { log, said } = recordingLog();
+  const pollOptions = { endsAt: Date.now() + waitMs, pollEveryMs: POLL_EVERY_MS, now: Date.now };
+  return { said, attached: attachVolume({ ec2: client, log }, { tag, zone: ZONE, instanceId }, pollOptions) };
 }
 
 async function holdersOf(volumeId: string): Promise<(string | undefined)[]> {
@@ -137,7 +137,7 @@ describe('a volume', () => {
 describe('an Elastic IP', () => {
   const ADDRESS_KEY = 'picl-idp:elastic-address';
 
-  async function machineOf(allocationId: string): Promise<string | undefined> {
+  async function associatedInstance(allocationId: string): Promise<string | undefined> {
     const { Addresses } = await ec2.send(new DescribeAddressesCommand({ AllocationIds: [allocationId] }));
     return Addresses?.[0]?.InstanceId || undefined; // moto returns '' where EC2 omits the field
   }
@@ -147,7 +147,7 @@ describe('an Elastic IP', () => {
     const [instanceId, { allocationId, address }] = await Promise.all([runInstance(ec2), allocateAddress(ec2, tag)]);
     for (let times = 0; times < 2; times += 1)
       expect(await associateAddress({ ec2 }, { tag, instanceId })).toBe(address);
-    expect(await machineOf(allocationId)).toBe(instanceId);
+    expect(await associatedInstance(allocationId)).toBe(instanceId);
   });
 
   test('is moved from the previous instance', async () => {
@@ -156,7 +156,7 @@ describe('an Elastic IP', () => {
     const { allocationId } = await allocateAddress(ec2, tag);
     await ec2.send(new AssociateAddressCommand({ AllocationId: allocationId, InstanceId: before }));
     await associateAddress({ ec2 }, { tag, instanceId: after });
-    expect(await machineOf(allocationId)).toBe(after);
+    expect(await associatedInstance(allocationId)).toBe(after);
   });
 
   test('is not associated if it is missing or ambiguous', async () => {
@@ -169,7 +169,7 @@ describe('an Elastic IP', () => {
     const first = await allocateAddress(ec2, tag);
     await allocateAddress(ec2, tag);
     await expect(associateAddress({ ec2 }, { tag, instanceId })).rejects.toMatchObject({ code: 'ADDRESS_AMBIGUOUS' });
-    expect(await machineOf(first.allocationId)).toBeUndefined();
+    expect(await associatedInstance(first.allocationId)).toBeUndefined();
   });
 });
 

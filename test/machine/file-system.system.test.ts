@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { findWrittenBlock, readRange } from '../../app/machine/blank-device.ts';
-import { deviceOf, ensureFileSystem } from '../../app/machine/file-system.ts';
+import { ensureFileSystem, waitForDevice } from '../../app/machine/file-system.ts';
 import { writeNewVolume } from '../../tools/rehearse/machines/volume-files.ts';
 import { blankDisk, nameDevice } from './rig.ts';
 
@@ -177,7 +177,7 @@ describe('the device of a volume', () => {
 
   test('is found by volume id once it appears', async () => {
     const devices = join(folder, 'devices');
-    const device = deviceOf('vol-0123', devices, soon(10_000));
+    const device = waitForDevice('vol-0123', devices, soon(10_000));
     nameDevice(devices, 'vol-0124', '/dev/null');
     nameDevice(devices, 'vol-0123', '/dev/zero');
     expect(await device).toBe('/dev/zero');
@@ -186,7 +186,7 @@ describe('the device of a volume', () => {
   test('is reported as missing if its link is still dangling at the deadline', async () => {
     const link = join(folder, 'nvme-Amazon_Elastic_Block_Store_vol0125');
     await symlink('/dev/gone', link);
-    await expect(deviceOf('vol-0125', folder, soon(20))).rejects.toMatchObject({
+    await expect(waitForDevice('vol-0125', folder, soon(20))).rejects.toMatchObject({
       code: 'DEVICE_MISSING',
       message: `${link} did not appear in time`,
     });

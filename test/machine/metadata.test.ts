@@ -4,30 +4,30 @@ import { afterEach, describe, expect, test } from '@jest/globals';
 import { readMachineIdentity, readSubnetOf } from '../../app/machine/metadata.ts';
 import { startMetadata } from './rig.ts';
 
-const ANSWERS = { 'instance-id': 'i-0123456789abcdef0', 'placement/availability-zone': 'us-east-1a' };
+const METADATA = { 'instance-id': 'i-0123456789abcdef0', 'placement/availability-zone': 'us-east-1a' };
 
 const opened: { close(): void }[] = [];
 afterEach(() => {
   for (const one of opened.splice(0)) one.close();
 });
 
-async function placeFrom(answers: Readonly<Record<string, string>>) {
+async function identityFrom(answers: Readonly<Record<string, string>>) {
   const metadata = await startMetadata(answers);
   opened.push(metadata);
   return readMachineIdentity({ AWS_EC2_METADATA_SERVICE_ENDPOINT: metadata.url });
 }
 
 test('reads the instance id and zone with a session token', async () =>
-  expect(await placeFrom(ANSWERS)).toEqual({ instanceId: 'i-0123456789abcdef0', zone: 'us-east-1a' }));
+  expect(await identityFrom(METADATA)).toEqual({ instanceId: 'i-0123456789abcdef0', zone: 'us-east-1a' }));
 
 test('rejects a malformed instance id', () =>
-  expect(placeFrom({ ...ANSWERS, 'instance-id': '<html>' })).rejects.toMatchObject({
+  expect(identityFrom({ ...METADATA, 'instance-id': '<html>' })).rejects.toMatchObject({
     code: 'METADATA_UNAVAILABLE',
     message: 'cannot read instance metadata: invalid instance ID "<html>"',
   }));
 
 test('fails if the zone is missing', () =>
-  expect(placeFrom({ 'instance-id': ANSWERS['instance-id'] })).rejects.toMatchObject({
+  expect(identityFrom({ 'instance-id': METADATA['instance-id'] })).rejects.toMatchObject({
     code: 'METADATA_UNAVAILABLE',
     message: 'cannot read instance metadata: no value for placement/availability-zone',
   }));
@@ -51,7 +51,7 @@ describe('the subnet of an interface', () => {
     expect(await subnetFrom({ [NAME]: '10.20.40.0/26' })).toBe('10.20.40.0/26'));
 
   test('is undefined until the metadata service lists the interface', async () =>
-    expect(await subnetFrom(ANSWERS)).toBeUndefined());
+    expect(await subnetFrom(METADATA)).toBeUndefined());
 
   test('is rejected if it is not a CIDR range', () =>
     expect(subnetFrom({ [NAME]: '10.20.40.0' })).rejects.toMatchObject({

@@ -31,33 +31,33 @@ export function ec2Of({ environment }: Moto): EC2Client {
 export async function runInstance(ec2: EC2Client): Promise<string> {
   const image = { ImageId: 'ami-12c6146b', InstanceType: 't4g.micro', MinCount: 1, MaxCount: 1 } as const;
   const { Instances } = await ec2.send(new RunInstancesCommand({ ...image, Placement: { AvailabilityZone: ZONE } }));
-  return given(Instances?.[0]?.InstanceId);
+  return requireId(Instances?.[0]?.InstanceId);
 }
 
 /** @returns the volume ID. */
 export async function createVolume(ec2: EC2Client, tag: Tag, zone = ZONE): Promise<string> {
   const tags = [tagged('volume', tag)];
   const command = new CreateVolumeCommand({ AvailabilityZone: zone, Size: 1, TagSpecifications: tags });
-  return given((await ec2.send(command)).VolumeId);
+  return requireId((await ec2.send(command)).VolumeId);
 }
 
 export async function allocateAddress(ec2: EC2Client, tag: Tag): Promise<{ allocationId: string; address: string }> {
   const command = new AllocateAddressCommand({ Domain: 'vpc', TagSpecifications: [tagged('elastic-ip', tag)] });
   const { AllocationId, PublicIp } = await ec2.send(command);
-  return { allocationId: given(AllocationId), address: given(PublicIp) };
+  return { allocationId: requireId(AllocationId), address: requireId(PublicIp) };
 }
 
 function tagged(type: ResourceType, { key, value }: Tag) {
   return { ResourceType: type, Tags: [{ Key: key, Value: value }] };
 }
 
-function given(value: string | undefined): string {
+function requireId(value: string | undefined): string {
   if (value === undefined) throw new TypeError('moto returned no id');
   return value;
 }
 
 /** A logger that records its info lines. */
-export function listeningLog(): { log: Log; said: Record<string, unknown>[] } {
+export function recordingLog(): { log: Log; said: Record<string, unknown>[] } {
   const said: Record<string, unknown>[] = [];
   const info = (fields: Record<string, unknown>, msg: string) => said.push({ ...fields, msg });
   return { log: { info } as unknown as Log, said };

@@ -9,7 +9,10 @@ import { DEV, IMAGE, onlyIn, regionOf, resourcesIn, stackIn } from '../support/c
 
 const region = regionOf(DEV, 0);
 
-function keep(options: Partial<StatefulMachineProps>): { readonly machine: StatefulMachine; readonly stack: Stack } {
+function createInstance(options: Partial<StatefulMachineProps>): {
+  readonly machine: StatefulMachine;
+  readonly stack: Stack;
+} {
   const [zone] = region.zones;
   if (zone === undefined) throw new Error('dev must have one region with one zone');
   const stack = stackIn(DEV, region);
@@ -40,7 +43,7 @@ function keep(options: Partial<StatefulMachineProps>): { readonly machine: State
 }
 
 test('a deploy terminates the old instance first, to free the volume', () => {
-  const group = onlyIn(keep({}).stack, 'AWS::AutoScaling::AutoScalingGroup');
+  const group = onlyIn(createInstance({}).stack, 'AWS::AutoScaling::AutoScalingGroup');
   expect(group.Properties).toMatchObject({ MinSize: '1', MaxSize: '1' });
   expect(group.UpdatePolicy.AutoScalingInstanceRefresh.Preferences).toMatchObject({
     MinHealthyPercentage: 0,
@@ -49,18 +52,18 @@ test('a deploy terminates the old instance first, to free the volume', () => {
 });
 
 test('an operator-managed group starts empty and has no update policy', () => {
-  const group = onlyIn(keep({ replacedBy: 'operators' }).stack, 'AWS::AutoScaling::AutoScalingGroup');
+  const group = onlyIn(createInstance({ replacedBy: 'operators' }).stack, 'AWS::AutoScaling::AutoScalingGroup');
   expect(group.Properties).toMatchObject({ MinSize: '0', MaxSize: '1' });
   expect(group).not.toHaveProperty('UpdatePolicy');
 });
 
 test('the volume is retained on replacement, even without keepsData', () => {
-  const volume = onlyIn(keep({}).stack, 'AWS::EC2::Volume');
+  const volume = onlyIn(createInstance({}).stack, 'AWS::EC2::Volume');
   expect([volume.DeletionPolicy, volume.UpdateReplacePolicy]).toEqual(['Delete', 'Retain']);
 });
 
 test('user data identifies the Elastic IP by its tag', () => {
-  const { machine, stack } = keep({ elasticAddress: true });
+  const { machine, stack } = createInstance({ elasticAddress: true });
   const { Properties } = onlyIn(stack, 'AWS::EC2::EIP');
   expect(Properties.Tags).toContainEqual({ Key: 'picl-idp:elastic-address', Value: 'dev/box' });
   const { LaunchTemplateData: data } = onlyIn(stack, 'AWS::EC2::LaunchTemplate').Properties;
@@ -70,7 +73,7 @@ test('user data identifies the Elastic IP by its tag', () => {
 });
 
 test('the role can associate only its own Elastic IP, and only with its own instance', () => {
-  const { stack } = keep({ elasticAddress: true });
+  const { stack } = createInstance({ elasticAddress: true });
   const [{ PolicyDocument }] = onlyIn(stack, 'AWS::IAM::Role').Properties.Policies;
   const statements = PolicyDocument.Statement.filter(({ Action }: { Action: readonly string[] }) =>
     Action.includes('ec2:AssociateAddress'),
@@ -96,7 +99,7 @@ test('the role can associate only its own Elastic IP, and only with its own inst
 });
 
 test('without an Elastic IP, the instance has no public address and the getter throws', () => {
-  const { machine, stack } = keep({});
+  const { machine, stack } = createInstance({});
   expect(() => machine.elasticAddress).toThrow('dev-us-east-1-test/Machine has no Elastic IP');
   expect(resourcesIn(stack, 'AWS::EC2::EIP')).toEqual([]);
   expect(onlyIn(stack, 'AWS::EC2::LaunchTemplate').Properties.LaunchTemplateData).not.toHaveProperty(
@@ -105,5 +108,7 @@ test('without an Elastic IP, the instance has no public address and the getter t
 });
 
 test('an invalid mount point fails synthesis', () => {
-  expect(() => keep({ mountPoint: 'var/lib' })).toThrow('ATTACH_MOUNT_POINT: got "var/lib", allowed: an absolute path');
+  expect(() => createInstance({ mountPoint: 'var/lib' })).toThrow(
+    'ATTACH_MOUNT_POINT: got "var/lib", allowed: an absolute path',
+  );
 });

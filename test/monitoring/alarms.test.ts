@@ -5,7 +5,7 @@ import { Fn } from 'aws-cdk-lib';
 import { Template } from 'aws-cdk-lib/assertions';
 import { type AlarmProps, Alarms } from '../../lib/monitoring/alarms.ts';
 import { addBackupAlarms } from '../../lib/monitoring/stateful-alarms.ts';
-import { items, members, resourcesOf } from '../../operator/assembly.ts';
+import { asArray, asObject, resourcesOf } from '../../operator/assembly.ts';
 import { onlyIn, PROD, regionOf, stackIn } from '../support/construct-stack.ts';
 import { sharedStacks } from '../topology/support/assembly.ts';
 
@@ -60,7 +60,7 @@ describe('an alarm', () => {
 
 describe('prod', () => {
   test('monitors the errors, latency, zones and capacity of each cluster', () =>
-    expect(ringingIn('prod-us-west-2-monitoring', /keysigner/i)).toEqual([
+    expect(alarmTitlesIn('prod-us-west-2-monitoring', /keysigner/i)).toEqual([
       'ACM certificate expires soon / keysigner',
       'Auto Scaling group is below minimum size / keysigner',
       'Keysigner 5xx rate is high',
@@ -73,10 +73,10 @@ describe('prod', () => {
     ]));
 
   test('excludes health checks from the error rate', () => {
-    const metrics = items(alarmNamed('prod us-east-1 / Webhead 5xx rate is high')['Metrics']).map(members);
+    const metrics = asArray(alarmNamed('prod us-east-1 / Webhead 5xx rate is high')['Metrics']).map(asObject);
     const dimensionsOf = (id: string) => {
-      const metric = members(members(metrics.find(({ Id }) => Id === id)?.['MetricStat'])['Metric']);
-      return items(metric['Dimensions']).map((dimension) => members(dimension)['Name']);
+      const metric = asObject(asObject(metrics.find(({ Id }) => Id === id)?.['MetricStat'])['Metric']);
+      return asArray(metric['Dimensions']).map((dimension) => asObject(dimension)['Name']);
     };
     expect(dimensionsOf('target')).toEqual(['LoadBalancer', 'TargetGroup']);
     expect(dimensionsOf('requests')).toEqual(['LoadBalancer', 'TargetGroup']);
@@ -93,7 +93,7 @@ describe('prod', () => {
   });
 
   test('monitors the instance, status checks, CPU and volume of each Cassandra node', () =>
-    expect(ringingIn('prod-us-east-2-monitoring', /./)).toEqual([
+    expect(alarmTitlesIn('prod-us-east-2-monitoring', /./)).toEqual([
       'Cassandra EBS volume is stalled / ring-7',
       'Cassandra node CPU is high / ring-7',
       'Cassandra node is down / ring-7',
@@ -101,16 +101,16 @@ describe('prod', () => {
     ]));
 
   test('monitors every serving region from us-east-1, which has the Route 53 metrics', () => {
-    expect(ringingIn('prod-us-east-1-monitoring', /region/i)).toEqual([
+    expect(alarmTitlesIn('prod-us-east-1-monitoring', /region/i)).toEqual([
       'Region health check is failing / us-east-1',
       'Region health check is failing / us-west-2',
     ]);
-    expect(ringingIn('prod-us-west-2-monitoring', /region/i)).toEqual([]);
+    expect(alarmTitlesIn('prod-us-west-2-monitoring', /region/i)).toEqual([]);
     const [other, ...more] = resourcesOf(sharedStacks(), 'AWS::Route53::HealthCheck').filter(
       ({ stack }) => stack.name === 'prod-us-east-1-monitoring',
     );
     expect(more).toEqual([]);
-    expect(members(other?.resource.Properties?.['HealthCheckConfig'])).toMatchObject({
+    expect(asObject(other?.resource.Properties?.['HealthCheckConfig'])).toMatchObject({
       FullyQualifiedDomainName: 'us-west-2.accounts.idp.example.org',
       ResourcePath: '/__heartbeat__',
       RequestInterval: 30,
@@ -118,7 +118,7 @@ describe('prod', () => {
   });
 
   test('has alarms for failed backups, failed copies and missing backups', () =>
-    expect(ringingIn('prod-us-west-2-monitoring', /backup/i)).toEqual([
+    expect(alarmTitlesIn('prod-us-west-2-monitoring', /backup/i)).toEqual([
       'Backup copy job failed',
       'Backup job failed',
       'Daily backup is missing',
@@ -127,7 +127,7 @@ describe('prod', () => {
   test('monitors the OpenSearch certificate only in the primary region', () =>
     expect(
       ['prod-us-east-1-monitoring', 'prod-us-west-2-monitoring'].map((name) =>
-        ringingIn(name, /expires soon . search/),
+        alarmTitlesIn(name, /expires soon . search/),
       ),
     ).toEqual([['ACM certificate expires soon / search'], []]));
 
@@ -162,8 +162,8 @@ test('the missing-backup alarm expects one completed job per volume in each UTC 
 
 test('backup jobs must finish on the UTC day on which they are scheduled', () => {
   const rules = resourcesOf(sharedStacks(), 'AWS::Backup::BackupPlan')
-    .flatMap(({ resource }) => items(members(resource.Properties?.['BackupPlan'])['BackupPlanRule']))
-    .map(members);
+    .flatMap(({ resource }) => asArray(asObject(resource.Properties?.['BackupPlan'])['BackupPlanRule']))
+    .map(asObject);
   expect(rules).not.toEqual([]);
   for (const { ScheduleExpression, ScheduleExpressionTimezone, StartWindowMinutes, CompletionWindowMinutes } of rules) {
     const [, minute, hour] = /^cron\((\d+) (\d+) \* \* \? \*\)$/.exec(String(ScheduleExpression)) ?? [];
@@ -176,8 +176,8 @@ test('backup jobs must finish on the UTC day on which they are scheduled', () =>
 
 test("every alarm is within CloudWatch's limits: seven days, or one day with periods shorter than an hour", () => {
   const tooLong = resourcesOf(sharedStacks(), 'AWS::CloudWatch::Alarm').filter(({ resource }) => {
-    const { Period, Metrics, EvaluationPeriods } = members(resource.Properties);
-    const period = Number(Period ?? members(members(items(Metrics).at(-1))['MetricStat'])['Period']);
+    const { Period, Metrics, EvaluationPeriods } = asObject(resource.Properties);
+    const period = Number(Period ?? asObject(asObject(asArray(Metrics).at(-1))['MetricStat'])['Period']);
     return !(period * Number(EvaluationPeriods) <= (period < 3600 ? 86_400 : 604_800));
   });
   expect(tooLong.map(({ resource }) => resource.Properties?.['AlarmName'])).toEqual([]);
@@ -185,7 +185,7 @@ test("every alarm is within CloudWatch's limits: seven days, or one day with per
 
 test('the stalled-volume alarm watches the Auto Scaling group, so it follows a replaced volume', () => {
   const stalled = resourcesOf(sharedStacks(), 'AWS::CloudWatch::Alarm')
-    .map(({ resource }) => members(resource.Properties))
+    .map(({ resource }) => asObject(resource.Properties))
     .filter(({ AlarmName }) => String(AlarmName).includes('Cassandra EBS volume is stalled'));
   expect(stalled).not.toEqual([]);
   for (const alarm of stalled) {
@@ -212,9 +212,9 @@ describe('loadtest', () => {
     const monitored = resourcesOf(sharedStacks(), 'AWS::EC2::LaunchTemplate').filter(
       ({ stack }) => stack.name === 'loadtest-us-east-1-data',
     );
-    expect(monitored.map(({ resource }) => members(resource.Properties?.['LaunchTemplateData'])['Monitoring'])).toEqual(
-      [{ Enabled: false }, { Enabled: false }, { Enabled: false }],
-    );
+    expect(
+      monitored.map(({ resource }) => asObject(resource.Properties?.['LaunchTemplateData'])['Monitoring']),
+    ).toEqual([{ Enabled: false }, { Enabled: false }, { Enabled: false }]);
     expect(alarmNamed('loadtest us-east-1 / Cassandra node CPU is high / ring-1')).toMatchObject({
       Period: 300,
       EvaluationPeriods: 3,
@@ -222,17 +222,17 @@ describe('loadtest', () => {
   });
 
   test('has no per-zone alarms, because it has fewer instances than zones', () => {
-    expect(ringingIn('loadtest-us-east-1-monitoring', /^No healthy .* in a zone/)).toEqual([]);
-    expect(ringingIn('loadtest-us-east-1-monitoring', /below minimum size/)).toHaveLength(4);
+    expect(alarmTitlesIn('loadtest-us-east-1-monitoring', /^No healthy .* in a zone/)).toEqual([]);
+    expect(alarmTitlesIn('loadtest-us-east-1-monitoring', /below minimum size/)).toHaveLength(4);
   });
 
   test('has no backup or email alarms', () =>
-    expect(ringingIn('loadtest-us-east-1-monitoring', /backup|mail|bounce|complaint/i)).toEqual([]));
+    expect(alarmTitlesIn('loadtest-us-east-1-monitoring', /backup|mail|bounce|complaint/i)).toEqual([]));
 });
 
 test('a budget is named after its runbook entry, and notifies on actual and forecast spend', () => {
   const budgets = resourcesOf(sharedStacks(), 'AWS::Budgets::Budget').map(({ resource }) => resource.Properties);
-  expect(budgets.map((budget) => members(budget?.['Budget'])['BudgetName'])).toEqual([
+  expect(budgets.map((budget) => asObject(budget?.['Budget'])['BudgetName'])).toEqual([
     expect.stringMatching(/^dev \/ The budget is nearly spent \/ \w{6}$/),
     expect.stringMatching(/^loadtest \/ The budget is nearly spent \/ \w{6}$/),
     expect.stringMatching(/^prod \/ The budget is nearly spent \/ \w{6}$/),
@@ -254,7 +254,7 @@ test("the dashboard shows exactly the environment's regions, including the witne
 });
 
 /** Returns a stack's matching alarm names, sorted and without the environment and region prefix. */
-function ringingIn(stackName: string, pattern: RegExp): readonly string[] {
+function alarmTitlesIn(stackName: string, pattern: RegExp): readonly string[] {
   return resourcesOf(sharedStacks(), 'AWS::CloudWatch::Alarm')
     .filter(({ stack }) => stack.name === stackName)
     .map(({ resource }) => String(resource.Properties?.['AlarmName']).replace(/^.*? \/ /, ''))

@@ -1,8 +1,8 @@
 /** Tests that alarms on log-based metrics exist exactly where log routers publish those metrics. */
 
 import { describe, expect, test } from '@jest/globals';
-import { createLineFigures } from '../../app/log-router/metrics/line-figures.ts';
-import { type AssembledStack, items, members, resourcesOf } from '../../operator/assembly.ts';
+import { createMetricAggregator } from '../../app/log-router/metrics/line-figures.ts';
+import { type AssembledStack, asArray, asObject, resourcesOf } from '../../operator/assembly.ts';
 import { readsOf } from '../releases/released.ts';
 import { sharedStacks } from '../topology/support/assembly.ts';
 import { stacksAfter } from '../topology/support/synthesized.ts';
@@ -23,25 +23,32 @@ function alarmsIn(stackName: string, stacks: readonly AssembledStack[]) {
   return new Map(own.map((alarm) => [String(alarm['AlarmName']).replace(/^.*? \/ /, ''), alarm]));
 }
 
-const OF_REGION = ['Cassandra hint window is exceeded', 'Log lines were lost', 'Service processes are crash-looping'];
-const ofNode = (name: string) => [
+const REGION_ALARMS = [
+  'Cassandra hint window is exceeded',
+  'Log lines were lost',
+  'Service processes are crash-looping',
+];
+const nodeAlarms = (name: string) => [
   `Cassandra certificate expires soon / ${name}`,
   `Cassandra repair is overdue / ${name}`,
   `Cassandra disk usage is high / ${name}`,
 ];
-const ofRouter = (name: string) => [`Log delivery is delayed / ${name}`, `OpenSearch is rejecting log lines / ${name}`];
+const routerAlarms = (name: string) => [
+  `Log delivery is delayed / ${name}`,
+  `OpenSearch is rejecting log lines / ${name}`,
+];
 
 test('a region has alarms for each Cassandra node, each log router and the regional error counters', () =>
   expect([...alarmsIn('loadtest-us-west-2-monitoring', sharedStacks()).keys()].sort()).toEqual(
     [
-      ...OF_REGION,
-      ...['ring-4', 'ring-5', 'ring-6'].flatMap(ofNode),
-      ...['log-router-1', 'log-router-2'].flatMap(ofRouter),
+      ...REGION_ALARMS,
+      ...['ring-4', 'ring-5', 'ring-6'].flatMap(nodeAlarms),
+      ...['log-router-1', 'log-router-2'].flatMap(routerAlarms),
     ].sort(),
   ));
 
 test('every alarm uses a metric and dimensions that routers publish', () => {
-  const figures = createLineFigures(() => 0);
+  const figures = createMetricAggregator(() => 0);
   const ringNode = {
     node: 'ring-4',
     volume: { usedPercent: 1 },
@@ -52,13 +59,13 @@ test('every alarm uses a metric and dimensions that routers publish', () => {
   const fields = { well: true, lostLines: 1, figures: { ...ringNode, 'restarts.worker': 1 } };
   figures.add({ id: '1', writtenAt: 0, members: fields });
   const sent = figures.data().map(({ MetricName, Dimensions }) => [MetricName, Dimensions?.map(({ Name }) => Name)]);
-  const ofRouters = [
+  const routerMetrics = [
     ['LinesRefused', ['Router']],
     ['OldestWait', ['Router', 'Reader']],
   ];
   for (const alarm of alarmsIn('loadtest-us-west-2-monitoring', sharedStacks()).values()) {
-    const dimensions = items(alarm['Dimensions']).map((dimension) => members(dimension)['Name']);
-    expect([...sent, ...ofRouters]).toContainEqual([alarm['MetricName'], dimensions]);
+    const dimensions = asArray(alarm['Dimensions']).map((dimension) => asObject(dimension)['Name']);
+    expect([...sent, ...routerMetrics]).toContainEqual([alarm['MetricName'], dimensions]);
   }
 });
 

@@ -3,14 +3,14 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { anchorOf } from '../../lib/monitoring/runbook.ts';
-import { type AssembledStack, items, resourcesOf, type TemplateValue } from '../../operator/assembly.ts';
+import { type AssembledStack, asArray, resourcesOf, type TemplateValue } from '../../operator/assembly.ts';
 import { projectStacks, sharedStacks } from '../topology/support/assembly.ts';
 
 const PARTS = ['What it means.', 'First checks.', 'Likely causes.', 'What to do.', 'Resolved when.'];
 
 const text = readFileSync('docs/runbook.md', 'utf8');
 const [, ...sections] = text.split(/^## /m);
-const articles = sections.map((section) => {
+const entries = sections.map((section) => {
   const [heading = '', ...body] = section.split('\n');
   return { heading, body: body.join('\n') };
 });
@@ -25,30 +25,30 @@ const alarms = alarmsOf(sharedStacks());
 const allAlarms = [...alarms, ...alarmsOf(projectStacks())];
 
 test('every alarm links to a runbook entry: add the missing ones to docs/runbook.md', () => {
-  const anchors = articles.map(({ heading }) => anchorOf(heading));
-  const lost = allAlarms.filter(({ properties }) => !anchors.includes(anchorIn(properties['AlarmDescription'])));
+  const anchors = entries.map(({ heading }) => anchorOf(heading));
+  const unlinked = allAlarms.filter(({ properties }) => !anchors.includes(anchorIn(properties['AlarmDescription'])));
   expect(alarms.length).toBeGreaterThan(0);
-  expect(lost.map(({ place }) => place)).toEqual([]);
+  expect(unlinked.map(({ place }) => place)).toEqual([]);
 });
 
 test('every runbook entry belongs to an alarm or a budget', () => {
   const budgets = resourcesOf(sharedStacks(), 'AWS::Budgets::Budget').map(({ resource }) =>
     String(Object(resource.Properties?.['Budget']).BudgetName),
   );
-  const led = new Set([
+  const linked = new Set([
     ...alarms.map(({ properties }) => anchorIn(properties['AlarmDescription'])),
     ...budgets.map((name) => anchorOf(name.split(' / ')[1] ?? '')),
   ]);
-  expect(articles.length).toBeGreaterThan(20);
-  expect(articles.map(({ heading }) => heading).filter((heading) => !led.has(anchorOf(heading)))).toEqual([]);
+  expect(entries.length).toBeGreaterThan(20);
+  expect(entries.map(({ heading }) => heading).filter((heading) => !linked.has(anchorOf(heading)))).toEqual([]);
 });
 
 test('runbook entries have unique anchors', () => {
-  const anchors = articles.map(({ heading }) => anchorOf(heading));
+  const anchors = entries.map(({ heading }) => anchorOf(heading));
   expect(new Set(anchors).size).toBe(anchors.length);
 });
 
-test.each(articles)('$heading: has five non-empty parts in the standard order', ({ body }) => {
+test.each(entries)('$heading: has five non-empty parts in the standard order', ({ body }) => {
   const parts = [...body.matchAll(/^\*\*(.+?)\*\* (\S)/gm)].map(([, part]) => part);
   expect(parts).toEqual(PARTS);
 });
@@ -56,18 +56,19 @@ test.each(articles)('$heading: has five non-empty parts in the standard order', 
 describe('notifications', () => {
   test('every alarm notifies its topic when it fires and when it clears', () => {
     const silent = allAlarms.filter(
-      ({ properties }) => items(properties['AlarmActions']).length === 0 || items(properties['OKActions']).length === 0,
+      ({ properties }) =>
+        asArray(properties['AlarmActions']).length === 0 || asArray(properties['OKActions']).length === 0,
     );
     expect(silent.map(({ place }) => place)).toEqual([]);
   });
 
   test('alarm names are unique literals that start with the environment and the region', () => {
     const names = alarms.map(({ stack, properties }) => [properties['AlarmName'], stack] as const);
-    const strange = names.filter(
+    const misnamed = names.filter(
       ([name, { environment, region }]) =>
         !(typeof name === 'string' && name.startsWith(`${environment} ${region} / `)),
     );
-    expect(strange).toEqual([]);
+    expect(misnamed).toEqual([]);
     expect(new Set(names.map(([name]) => name)).size).toBe(names.length);
   });
 

@@ -26,7 +26,7 @@ function networkOf(
 }
 
 /** Maps each subnet's name to its default route: `internet`, `nat` with a zone slot, or `nowhere`. */
-function waysOut(stack: Stack): Readonly<Record<string, string>> {
+function defaultRoutes(stack: Stack): Readonly<Record<string, string>> {
   const subnets = resourcesIn(stack, 'AWS::EC2::Subnet');
   const routes = resourcesIn(stack, 'AWS::EC2::Route').filter(
     ({ Properties }) => Properties.DestinationCidrBlock === '0.0.0.0/0',
@@ -35,12 +35,12 @@ function waysOut(stack: Stack): Readonly<Record<string, string>> {
     resourcesIn(stack, 'AWS::EC2::SubnetRouteTableAssociation').map(({ Properties: { SubnetId, RouteTableId } }) => {
       const subnet = subnets.find(({ id }) => id === idOf(SubnetId));
       const route = routes.find(({ Properties }) => idOf(Properties.RouteTableId) === idOf(RouteTableId));
-      return [subnet === undefined ? '' : nameOf(subnet), route === undefined ? 'nowhere' : wayOf(route)];
+      return [subnet === undefined ? '' : nameOf(subnet), route === undefined ? 'nowhere' : routeTarget(route)];
     }),
   );
 }
 
-function wayOf({ Properties }: Resource): string {
+function routeTarget({ Properties }: Resource): string {
   if (Properties.GatewayId !== undefined) return 'internet';
   return idOf(Properties.NatGatewayId).replace(/^NetworkNatOfSlot(\d).*$/, 'nat $1');
 }
@@ -112,8 +112,8 @@ describe('subnets', () => {
 
 describe('default routes', () => {
   test('each zone uses its own NAT gateway, and subnets with keys or data are isolated', () => {
-    const ways = waysOut(networkOf(PROD, 1, 'one-a-zone').stack);
-    expect(ways).toEqual({
+    const routeTargets = defaultRoutes(networkOf(PROD, 1, 'one-a-zone').stack);
+    expect(routeTargets).toEqual({
       ...forZones('public', ['internet', 'internet', 'internet']),
       ...forZones('webhead', ['nat 0', 'nat 1', 'nat 2']),
       ...forZones('tokenserver', ['nat 0', 'nat 1', 'nat 2']),
@@ -127,14 +127,14 @@ describe('default routes', () => {
 
   test('with a single NAT gateway, all zones route through the first zone', () => {
     const { stack, network } = networkOf(PROD, 1, 'one');
-    expect(waysOut(stack)).toMatchObject(forZones('webhead', ['nat 0', 'nat 0', 'nat 0']));
+    expect(defaultRoutes(stack)).toMatchObject(forZones('webhead', ['nat 0', 'nat 0', 'nat 0']));
     expect(network.natGateways.map(({ zoneId }) => zoneId)).toEqual(['usw2-az1']);
     expect(resourcesIn(stack, 'AWS::EC2::EIP')).toHaveLength(1);
   });
 
   test('the witness region has no internet or NAT gateway', () => {
     const { stack, network } = networkOf(PROD, 2);
-    expect(waysOut(stack)).toEqual({ 'ring use2-az1': 'nowhere', 'endpoint use2-az1': 'nowhere' });
+    expect(defaultRoutes(stack)).toEqual({ 'ring use2-az1': 'nowhere', 'endpoint use2-az1': 'nowhere' });
     expect(resourcesIn(stack, 'AWS::EC2::InternetGateway')).toEqual([]);
     expect(network.natGateways).toEqual([]);
   });
@@ -167,6 +167,6 @@ test('requesting a missing subnet kind throws an error that names it', () => {
   expect(() => network.subnetIds('search')).toThrow(new RangeError('us-west-2 has no search subnet in us-west-2a'));
 });
 
-function forZones(kind: string, ways: readonly [string, string, string]): Readonly<Record<string, string>> {
-  return Object.fromEntries(ways.map((way, index) => [`${kind} usw2-az${index + 1}`, way]));
+function forZones(kind: string, routeTargets: readonly [string, string, string]): Readonly<Record<string, string>> {
+  return Object.fromEntries(routeTargets.map((way, index) => [`${kind} usw2-az${index + 1}`, way]));
 }

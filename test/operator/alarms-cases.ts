@@ -14,7 +14,7 @@ export function alarmsCases(): void {
       'prod-us-east-1-monitoring': (stack) =>
         void new CfnAlarm(stack, 'Any', { comparisonOperator: 'GreaterThanThreshold', evaluationPeriods: 1 }),
     });
-    const ofZone = (zone?: string) => [
+    const zoneDimensions = (zone?: string) => [
       { Name: 'LoadBalancer', Value: 'app/webheads/1' },
       { Name: 'TargetGroup', Value: 'targetgroup/webheads/1' },
       ...(zone === undefined ? [] : [{ Name: 'AvailabilityZone', Value: zone }]),
@@ -23,7 +23,7 @@ export function alarmsCases(): void {
     const MetricName = 'HealthyHostCount';
 
     /** Creates alarms for two zones, publishes the total and per-zone host counts, and runs the check. */
-    async function watched(told: Readonly<Record<string, number>>): Promise<readonly Finding[]> {
+    async function checkWithCounts(hostCounts: Readonly<Record<string, number>>): Promise<readonly Finding[]> {
       const client = new CloudWatchClient({ region: REGION });
       const rule = { EvaluationPeriods: 1, Period: 60, Threshold: 1, Statistic: 'Minimum' } as const;
       for (const zone of ['us-east-1a', 'us-east-1b']) {
@@ -31,15 +31,15 @@ export function alarmsCases(): void {
         const metric = {
           Namespace,
           MetricName,
-          Dimensions: ofZone(zone),
+          Dimensions: zoneDimensions(zone),
           ComparisonOperator: 'LessThanThreshold',
         } as const;
         await client.send(new PutMetricAlarmCommand({ AlarmName, ...rule, ...metric }));
       }
-      const MetricData = Object.entries(told).map(([zone, Value]) => ({
+      const MetricData = Object.entries(hostCounts).map(([zone, Value]) => ({
         MetricName,
         Value,
-        Dimensions: ofZone(zone === 'all' ? undefined : zone),
+        Dimensions: zoneDimensions(zone === 'all' ? undefined : zone),
         Timestamp: new Date(Date.now() - 60_000),
       }));
       if (MetricData.length > 0) await client.send(new PutMetricDataCommand({ Namespace, MetricData }));
@@ -53,19 +53,19 @@ export function alarmsCases(): void {
       ]));
 
     test('are reported if their metrics have no data', async () =>
-      expect(await watched({})).toMatchObject([
+      expect(await checkWithCounts({})).toMatchObject([
         { verdict: 'cannot-tell', detail: 'no data yet for AWS/ApplicationELB HealthyHostCount (2 x)' },
         { subject: 'zones of balancers us-east-1', verdict: 'cannot-tell' },
       ]));
 
     test('pass if each zone reports only its own hosts', async () =>
-      expect(await watched({ all: 4, 'us-east-1a': 2, 'us-east-1b': 2 })).toMatchObject([
+      expect(await checkWithCounts({ all: 4, 'us-east-1a': 2, 'us-east-1b': 2 })).toMatchObject([
         { verdict: 'ok', detail: '2 metrics are published' },
         { verdict: 'ok', detail: 'healthy instances are counted per Availability Zone' },
       ]));
 
     test('fail if each zone reports the hosts of all zones', async () =>
-      expect(await watched({ all: 4, 'us-east-1a': 4, 'us-east-1b': 4 })).toMatchObject([
+      expect(await checkWithCounts({ all: 4, 'us-east-1a': 4, 'us-east-1b': 4 })).toMatchObject([
         { verdict: 'ok' },
         {
           verdict: 'fault',

@@ -83,7 +83,7 @@ test('filters stacks by environment and lists the known environments for an unkn
 test('reports a missing or malformed assembly', () => {
   const folder = mkdtempSync(join(tmpdir(), 'picl-idp-assembly-'));
   const manifest = join(folder, 'manifest.json');
-  const refusalOf = (text: string) => {
+  const errorFor = (text: string) => {
     writeFileSync(manifest, text);
     try {
       readAssembly(folder);
@@ -96,12 +96,12 @@ test('reports a missing or malformed assembly', () => {
     expect(() => readAssembly(folder)).toThrow(
       `assembly: cannot read ${manifest}; run "npm run synth" in a checkout to create it`,
     );
-    expect(refusalOf('{')).toBe(`assembly: ${manifest} is not JSON; run "npm run synth" in a checkout to recreate it`);
-    expect(refusalOf('{"artifacts":[]}')).toBe(
+    expect(errorFor('{')).toBe(`assembly: ${manifest} is not JSON; run "npm run synth" in a checkout to recreate it`);
+    expect(errorFor('{"artifacts":[]}')).toBe(
       `assembly: ${manifest} is malformed: artifacts: Invalid input: expected record, received array`,
     );
     expect(
-      refusalOf('{"artifacts":{"a":{"type":"aws:cloudformation:stack","environment":"here","properties":{}}}}'),
+      errorFor('{"artifacts":{"a":{"type":"aws:cloudformation:stack","environment":"here","properties":{}}}}'),
     ).toMatch(/^assembly: a in manifest.json is malformed: environment: .*properties.templateFile: /);
   } finally {
     rmSync(folder, { recursive: true });

@@ -18,18 +18,18 @@ const assertions = async (...parameters: string[]) => {
   const { stdout } = await piclIdp(['assertions', '--audience', box.tokensUrl, ...parameters]);
   return stdout.trimEnd().split('\n');
 };
-const ask = async (assertion: string) => {
+const requestToken = async (assertion: string) => {
   const response = await fetch(box.tokensUrl, { headers: { authorization: `BrowserID ${assertion}` } });
   const { uid, status } = (await response.json()) as { uid?: number; status?: string };
   return uid ?? `${response.status} ${status}`;
 };
 
 test('new users get distinct uids, and --known users keep theirs', async () => {
-  const fresh = await Promise.all((await assertions('--count', '3')).map(ask));
-  const known = await Promise.all((await assertions('--count', '3', '--known')).map(ask));
+  const fresh = await Promise.all((await assertions('--count', '3')).map(requestToken));
+  const known = await Promise.all((await assertions('--count', '3', '--known')).map(requestToken));
   expect(new Set([...fresh, ...known]).size).toBe(6);
   for (const uid of [...fresh, ...known]) expect(uid).toEqual(expect.any(Number));
-  expect(await Promise.all((await assertions('--count', '3', '--known')).map(ask))).toEqual(known);
+  expect(await Promise.all((await assertions('--count', '3', '--known')).map(requestToken))).toEqual(known);
 });
 
 test.each([
@@ -37,9 +37,9 @@ test.each([
   ['malformed', '401 invalid-credentials'],
   ['expired', '401 invalid-timestamp'],
   ['forged', '401 invalid-credentials'],
-])('the token server rejects an assertion with --flaw %s', async (flaw, answer) => {
+])('the token server rejects an assertion with --flaw %s', async (flaw, expected) => {
   const [assertion = ''] = await assertions('--flaw', flaw);
-  expect(await ask(assertion)).toBe(answer);
+  expect(await requestToken(assertion)).toBe(expected);
 });
 
 test.each([

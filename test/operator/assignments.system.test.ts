@@ -9,9 +9,15 @@ import { startPurging } from '../../app/box/storage-nodes.ts';
 import { nodesCommand, purgeCommand, secretsCommand, usersCommand } from '../../app/operator/assignments/commands.ts';
 import { buildRelease } from '../../tools/release.ts';
 import { startBox, type TestBox } from '../support/box.ts';
-import { askNode, type NodeAnswer, type StorageNode, startStorageNode, tellToken } from '../support/storage-node.ts';
-import { createSyncPerson, type SyncPerson } from '../support/sync-person.ts';
-import { piclIdp, typed } from './support/picl-idp.ts';
+import {
+  callStorageNode,
+  echoToken,
+  type NodeResponse,
+  type StorageNode,
+  startStorageNode,
+} from '../support/storage-node.ts';
+import { createSyncUser, type SyncUser } from '../support/sync-person.ts';
+import { piclIdp, runInProcess } from './support/picl-idp.ts';
 
 const STEP_MS = 60_000;
 const NOWHERE = 'https://gone.example.org';
@@ -19,11 +25,11 @@ const NOWHERE = 'https://gone.example.org';
 let first: StorageNode;
 let second: StorageNode;
 /** Overrides the second node's response, which by default echoes the token's payload. */
-let secondSays: NodeAnswer | undefined;
+let secondResponse: NodeResponse | undefined;
 let box: TestBox;
 beforeAll(async () => {
   first = await startStorageNode();
-  second = await startStorageNode((request) => secondSays ?? tellToken(request));
+  second = await startStorageNode((request) => secondResponse ?? echoToken(request));
   box = await startBox({ parameters: ['--storage-node', first.url] });
 }, STEP_MS);
 afterAll(async () => {
@@ -32,13 +38,16 @@ afterAll(async () => {
 }, STEP_MS);
 
 const operate = (...parameters: string[]) =>
-  typed([nodesCommand(), usersCommand(), secretsCommand(), purgeCommand()], [...parameters, '--data', box.dataFolder]);
-const answer = async (...parameters: string[]) => JSON.parse((await operate(...parameters, '--json')).stdout);
+  runInProcess(
+    [nodesCommand(), usersCommand(), secretsCommand(), purgeCommand()],
+    [...parameters, '--data', box.dataFolder],
+  );
+const operateJson = async (...parameters: string[]) => JSON.parse((await operate(...parameters, '--json')).stdout);
 
-let people = 0;
-const newPerson = () => {
-  people += 1;
-  return createSyncPerson(box, `person${people}@example.org`);
+let userCount = 0;
+const newUser = () => {
+  userCount += 1;
+  return createSyncUser(box, `person${userCount}@example.org`);
 };
 /** Configures a node with the secrets that a command printed, as an operator would. */
 const giveSecrets = (node: StorageNode, printed: string) => {
@@ -52,12 +61,14 @@ const giveSecrets = (node: StorageNode, printed: string) => {
   return secrets.length;
 };
 
-let person: SyncPerson;
+let user: SyncUser;
 
 test(
   "nodes add prints the new node's secret, and reports a duplicate",
   async () => {
-    expect(await answer('nodes', 'list')).toMatchObject([{ node: first.url, load: 0, closed: false, down: false }]);
+    expect(await operateJson('nodes', 'list')).toMatchObject([
+      { node: first.url, load: 0, closed: false, down: false },
+    ]);
     // Run this command as a real subprocess. The others run in process.
     const added = await piclIdp(['nodes', 'add', second.url, '--capacity', '50', '--data', box.dataFolder]);
     expect([added.code, giveSecrets(second, added.stdout)]).toEqual([0, 1]);
@@ -73,22 +84,22 @@ test(
   'a closed node gets no new users, and users show reports the assignment',
   async () => {
     expect((await operate('nodes', 'update', first.url, '--closed')).code).toBe(0);
-    person = await newPerson();
-    const { status, body } = await person.ask();
+    user = await newUser();
+    const { status, body } = await user.requestToken();
     expect([status, body.api_endpoint]).toEqual([200, `${second.url}/1.5/${body.uid}`]);
-    expect((await askNode(body)).status).toBe(200);
-    expect(await answer('users', 'show', person.email)).toMatchObject({
+    expect((await callStorageNode(body)).status).toBe(200);
+    expect(await operateJson('users', 'show', user.email)).toMatchObject({
       uid: body.uid,
       node: second.url,
       retired: false,
     });
     // The lookup is case-insensitive.
-    expect(await answer('users', 'show', person.mailbox.toUpperCase())).toMatchObject({ uid: body.uid });
+    expect(await operateJson('users', 'show', user.mailbox.toUpperCase())).toMatchObject({ uid: body.uid });
     expect((await operate('users', 'show', 'nobody@example.org')).stderr).toMatch(/^unknown user nobody@example.org:/);
-    const alone = await operate('users', 'migrate', person.mailbox);
+    const alone = await operate('users', 'migrate', user.mailbox);
     expect([alone.code, alone.stderr]).toEqual([1, expect.stringContaining('no other node has capacity')]);
     expect((await operate('nodes', 'drain', second.url)).stderr).toContain('no other node has capacity');
-    expect((await person.ask()).body.uid).toBe(body.uid);
+    expect((await user.requestToken()).body.uid).toBe(body.uid);
   },
   STEP_MS,
 );
@@ -96,11 +107,11 @@ test(
 test(
   'users pin and users migrate move a user between nodes',
   async () => {
-    expect((await operate('users', 'pin', person.mailbox, first.url)).code).toBe(0);
-    expect((await person.ask()).body.api_endpoint).toContain(first.url);
-    expect((await operate('users', 'pin', person.email, NOWHERE)).stderr).toContain(`unknown node ${NOWHERE}`);
-    expect((await operate('users', 'migrate', person.email)).code).toBe(0);
-    expect((await person.ask()).body.api_endpoint).toContain(second.url);
+    expect((await operate('users', 'pin', user.mailbox, first.url)).code).toBe(0);
+    expect((await user.requestToken()).body.api_endpoint).toContain(first.url);
+    expect((await operate('users', 'pin', user.email, NOWHERE)).stderr).toContain(`unknown node ${NOWHERE}`);
+    expect((await operate('users', 'migrate', user.email)).code).toBe(0);
+    expect((await user.requestToken()).body.api_endpoint).toContain(second.url);
   },
   STEP_MS,
 );
@@ -116,20 +127,20 @@ test(
     await operate('nodes', 'update', second.url, '--down');
     giveSecrets(first, (await operate('secrets', 'rotate', first.url)).stdout);
     // One of the two data sets is on a node that is down.
-    expect(await answer('purge')).toEqual({ deleted: 1, forgotten: 0, left: 1, failed: 0 });
+    expect(await operateJson('purge')).toEqual({ deleted: 1, forgotten: 0, left: 1, failed: 0 });
     expect(first.deleted).toHaveLength(1);
     await operate('nodes', 'update', second.url, '--no-down');
     const secrets = second.secrets.splice(0);
-    expect(await answer('purge')).toEqual({ deleted: 0, forgotten: 0, left: 0, failed: 1 });
+    expect(await operateJson('purge')).toEqual({ deleted: 0, forgotten: 0, left: 0, failed: 1 });
     second.secrets.push(...secrets);
     // Simulate a proxy without its backend, then a storage server that has no data for the user.
     for (const status of [404, 200]) {
-      secondSays = { status, body: '' };
-      expect(await answer('purge')).toEqual({ deleted: 0, forgotten: 0, left: 0, failed: 1 });
+      secondResponse = { status, body: '' };
+      expect(await operateJson('purge')).toEqual({ deleted: 0, forgotten: 0, left: 0, failed: 1 });
     }
-    secondSays = { status: 404, headers: { 'x-weave-timestamp': '1700000000.00' }, body: '' };
+    secondResponse = { status: 404, headers: { 'x-weave-timestamp': '1700000000.00' }, body: '' };
     expect((await operate('purge')).stdout).toMatch(/^data of 1 users deleted/);
-    secondSays = undefined;
+    secondResponse = undefined;
     // Each attempt sent one DELETE, always for the same user.
     expect(second.deleted).toHaveLength(3);
     expect(new Set(second.deleted).size).toBe(1);
@@ -140,14 +151,14 @@ test(
 test(
   'the box runs purge periodically and logs the result',
   async () => {
-    const told: string[] = [];
-    const log = pino({}, { write: (line: string) => void told.push(JSON.parse(line).msg) });
+    const logged: string[] = [];
+    const log = pino({}, { write: (line: string) => void logged.push(JSON.parse(line).msg) });
     const { folder } = buildRelease({ root: process.cwd(), releases: join(process.cwd(), 'dist') });
     const program = join(folder, 'picl-idp.js');
     const purging = startPurging({ program, folder: box.dataFolder, log, firstAfterMs: 0 });
-    for (const deadline = Date.now() + STEP_MS / 2; told.length === 0 && Date.now() < deadline; ) await sleep(50);
+    for (const deadline = Date.now() + STEP_MS / 2; logged.length === 0 && Date.now() < deadline; ) await sleep(50);
     await purging.stop();
-    expect(told).toEqual([expect.stringMatching(/^data of 0 users deleted/)]);
+    expect(logged).toEqual([expect.stringMatching(/^data of 0 users deleted/)]);
   },
   STEP_MS,
 );
@@ -160,7 +171,7 @@ test(
     expect((await operate('nodes', 'drain', second.url, '--per-second', '100')).stdout).toMatch(
       /^1 users were unassigned from/,
     );
-    expect((await person.ask()).body.api_endpoint).toContain(first.url);
+    expect((await user.requestToken()).body.api_endpoint).toContain(first.url);
     expect((await operate('nodes', 'remove', second.url)).stderr).toContain('drain and purge it first');
   },
   STEP_MS,
@@ -181,17 +192,17 @@ test(
   'nodes compromise stops new tokens, and existing ones fail once the node drops its old secret',
   async () => {
     await operate('nodes', 'update', second.url, '--no-closed');
-    const { body: token } = await person.ask();
+    const { body: token } = await user.requestToken();
     const old = await operate('secrets', 'rotate', first.url, '--in', '0');
     giveSecrets(first, old.stdout);
-    expect((await askNode(token)).status).toBe(200);
+    expect((await callStorageNode(token)).status).toBe(200);
     const compromised = await operate('nodes', 'compromise', first.url);
     expect(compromised.code).toBe(0);
-    const moved = await person.ask();
+    const moved = await user.requestToken();
     expect([moved.status, moved.body.api_endpoint.startsWith(second.url)]).toEqual([200, true]);
     expect(giveSecrets(first, compromised.stdout)).toBe(1);
-    expect((await askNode(token)).status).toBe(401);
-    expect((await askNode(moved.body)).status).toBe(200);
+    expect((await callStorageNode(token)).status).toBe(401);
+    expect((await callStorageNode(moved.body)).status).toBe(200);
   },
   STEP_MS,
 );
@@ -201,8 +212,8 @@ test(
   async () => {
     const rotated = await operate('secrets', 'rotate', second.url);
     expect([rotated.code, rotated.stdout]).toEqual([0, expect.stringContaining('restart it now')]);
-    expect(await answer('secrets', 'rotate', second.url)).toMatchObject({ signsFrom: null });
-    expect((await askNode((await person.ask()).body)).status).toBe(200);
+    expect(await operateJson('secrets', 'rotate', second.url)).toMatchObject({ signsFrom: null });
+    expect((await callStorageNode((await user.requestToken()).body)).status).toBe(200);
     expect((await operate('secrets', 'show', second.url)).stderr).not.toBe('');
     expect(giveSecrets(second, rotated.stdout)).toBe(2);
     second.secrets.shift();
@@ -217,11 +228,11 @@ test(
 test(
   'secrets rotate --in 0 activates an already scheduled secret immediately',
   async () => {
-    const later = await answer('secrets', 'rotate', second.url, '--in', '2');
+    const later = await operateJson('secrets', 'rotate', second.url, '--in', '2');
     expect(Date.parse(later.signsFrom) - Date.now()).toBeGreaterThan(3_600_000);
     // Nodes identify secrets by a timestamp in seconds, so wait for the next second.
     await sleep(1000);
-    const now = await answer('secrets', 'rotate', second.url, '--in', '0');
+    const now = await operateJson('secrets', 'rotate', second.url, '--in', '0');
     expect(Date.parse(now.signsFrom)).toBeLessThanOrEqual(Date.now());
     const newest = (line: string) => line.split(':').at(-1);
     expect(newest(now.secretsLine)).toBe(newest(later.secretsLine));
@@ -234,8 +245,8 @@ test(
   async () => {
     const unknown = await operate('users', 'retire', 'nobody@example.org');
     expect([unknown.code, unknown.stderr]).toEqual([1, expect.stringContaining('unknown user nobody@example.org')]);
-    expect((await operate('users', 'retire', person.email)).code).toBe(0);
-    expect((await person.ask()).status).toBe(401);
+    expect((await operate('users', 'retire', user.email)).code).toBe(0);
+    expect((await user.requestToken()).status).toBe(401);
   },
   STEP_MS,
 );

@@ -60,17 +60,17 @@ afterAll(async () => {
   for (const close of closing) await close();
 });
 
-/** Runs a command and captures its output. @param heard called with each line */
+/** Runs a command and captures its output. @param onLine called with each line */
 async function run(
   command: (output: Pick<Console, 'log' | 'error'>) => Promise<number>,
-  heard = (_line: string) => {},
+  onLine = (_line: string) => {},
 ) {
   const lines: string[] = [];
-  const hear = (line: string) => {
+  const capture = (line: string) => {
     lines.push(line);
-    heard(line);
+    onLine(line);
   };
-  return { code: await command({ log: hear, error: hear }), said: lines.join('\n') };
+  return { code: await command({ log: capture, error: capture }), said: lines.join('\n') };
 }
 
 /** Runs the action with `process.stderr.isTTY` overridden. */

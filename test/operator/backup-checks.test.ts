@@ -7,7 +7,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { createKeyring } from '../../app/dbwriter/keyring.ts';
 import { packFiles } from '../../app/operator/backup/archive.ts';
-import { writeContents } from '../../app/operator/backup/contents.ts';
+import { writeManifest } from '../../app/operator/backup/contents.ts';
 import { accountOf } from '../storage/records.ts';
 import { command, fillRecords } from './support/backups.ts';
 import { makeStoppedBox, type StoppedBox, testFolder } from './support/stopped-box.ts';
@@ -48,7 +48,7 @@ function execute(name: string, sql: string): void {
 async function packUnchecked(): Promise<void> {
   const secrets = (await readdir(at('secrets'))).map((name) => `secrets/${name}`);
   const names = ['accounts.sqlite', 'records.sqlite', ...secrets];
-  await writeContents(box.folder, { id: 'a'.repeat(32), madeAt: 0, names });
+  await writeManifest(box.folder, { id: 'a'.repeat(32), madeAt: 0, names });
   await writeFile(file, packFiles(box.folder, { names: [...names, 'contents.json'], onBytes: () => undefined }));
 }
 

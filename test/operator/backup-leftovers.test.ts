@@ -36,15 +36,15 @@ test('a backup removes the work folder of a killed backup', async () => {
 });
 
 test('a backup keeps unrelated folders and those of running backups', async () => {
-  const [stale, running, strange] = ['.monday.tar.gz.0123abcd', '.tuesday.tar.gz.0123abcd', '.others.0123abcd'];
-  for (const name of [stale, running, strange]) await mkdir(join(folder.path, name));
+  const [stale, running, unrelated] = ['.monday.tar.gz.0123abcd', '.tuesday.tar.gz.0123abcd', '.others.0123abcd'];
+  for (const name of [stale, running, unrelated]) await mkdir(join(folder.path, name));
   lockWork(join(folder.path, stale))();
   const unlock = lockWork(join(folder.path, running));
   await backUp('tuesday.tar.gz');
-  expect((await workFolders()).sort()).toEqual([strange, running]);
+  expect((await workFolders()).sort()).toEqual([unrelated, running]);
   unlock();
   await backUp('wednesday.tar.gz');
-  expect(await workFolders()).toEqual([strange]);
+  expect(await workFolders()).toEqual([unrelated]);
 });
 
 test.each([

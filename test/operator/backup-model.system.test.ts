@@ -8,9 +8,9 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { openDataFolder } from '../../app/box/data-folder.ts';
 import { readKeyring } from '../../app/dbwriter/keyring.ts';
-import { openAccounts } from '../../app/operator/backup/accounts.ts';
+import { decryptAccounts } from '../../app/operator/backup/accounts.ts';
 import { realPathOf } from '../../app/operator/backup/layout.ts';
-import { BIRTH } from '../storage/records.ts';
+import { CREATED_AT } from '../storage/records.ts';
 import { SEED } from '../support/seed.ts';
 import type { Write } from './support/backup-writer.ts';
 import { command } from './support/backups.ts';
@@ -125,11 +125,11 @@ async function expectModel(): Promise<void> {
   for (const { uid, name, id, payload } of rows('records.sqlite', query))
     records[Number(uid)] = { ...records[Number(uid)], ...(name === 'meta' ? {} : { [String(id)]: String(payload) }) };
   expect({
-    accounts: Object.fromEntries(accounts.map(({ uid, generation }) => [userOf(uid), Number(generation) - BIRTH])),
+    accounts: Object.fromEntries(accounts.map(({ uid, generation }) => [userOf(uid), Number(generation) - CREATED_AT])),
     sessions: sessions.map(({ uid }) => userOf(uid)),
     records,
   }).toEqual({ accounts: model.accounts, sessions: model.sessions, records: model.records });
-  expect(openAccounts(sqliteFile, (await readKeyring(secrets.sealingKeyring)).keyring).unopened.size).toBe(0);
+  expect(decryptAccounts(sqliteFile, (await readKeyring(secrets.sealingKeyring)).keyring).unopened.size).toBe(0);
   expect(
     [...readdirSync(data), ...readdirSync(volume.path)].filter((name) => /^restore|restoring$/.test(name)),
   ).toEqual([]);

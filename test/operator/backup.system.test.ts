@@ -18,16 +18,16 @@ const READY_MS_MAX = 180_000;
 /** Firefox keeps the newer of two versions of a bookmark, but truncates both clocks to seconds: closer versions can merge either way. */
 const VERSIONS_APART_MS = 5000;
 const ANA = { email: 'ana@example.org', password: 'a long password' };
-const OF_THE_LOST = { title: 'The tide tables', url: 'https://tides.example/lisbon' };
-const OF_THE_LIVING = { title: 'The moon', url: 'https://moon.example/' };
-const RENAMED_AFTERWARDS = { ...OF_THE_LIVING, title: 'The moon tonight' };
+const FROM_LOST_CLIENT = { title: 'The tide tables', url: 'https://tides.example/lisbon' };
+const FROM_SURVIVOR = { title: 'The moon', url: 'https://moon.example/' };
+const RENAMED_AFTERWARDS = { ...FROM_SURVIVOR, title: 'The moon tonight' };
 const SENT_AFTERWARDS = { title: 'A lighthouse', url: 'https://lighthouse.example/' };
 
-const ALL = [OF_THE_LOST, RENAMED_AFTERWARDS, SENT_AFTERWARDS];
+const ALL = [FROM_LOST_CLIENT, RENAMED_AFTERWARDS, SENT_AFTERWARDS];
 
 (hasFirefox() ? describe : describe.skip)('after a restore, a user', () => {
   let box: TestBox;
-  let living: TestFirefox;
+  let survivor: TestFirefox;
   let next: TestFirefox;
   let folder: string;
   let file: string;
@@ -37,20 +37,20 @@ const ALL = [OF_THE_LOST, RENAMED_AFTERWARDS, SENT_AFTERWARDS];
     box = await startBox({ readyMsMax: READY_MS_MAX });
     await signUp(box, ANA);
     const lost = await startSyncingFirefox(box, ANA);
-    await lost.addBookmark(OF_THE_LOST);
+    await lost.addBookmark(FROM_LOST_CLIENT);
     await syncs(lost);
     await lost.stop();
-    living = await startSyncingFirefox(box, ANA);
-    await living.addBookmark(OF_THE_LIVING);
-    await syncs(living);
+    survivor = await startSyncingFirefox(box, ANA);
+    await survivor.addBookmark(FROM_SURVIVOR);
+    await syncs(survivor);
     expect(await piclIdp(['backup', file, '--data', box.dataFolder])).toMatchObject({ code: 0 });
-    await living.addBookmark(SENT_AFTERWARDS);
+    await survivor.addBookmark(SENT_AFTERWARDS);
     await sleep(VERSIONS_APART_MS);
-    await living.renameBookmark(RENAMED_AFTERWARDS);
-    await syncs(living);
+    await survivor.renameBookmark(RENAMED_AFTERWARDS);
+    await syncs(survivor);
   }, STEP_MS);
   afterAll(async () => {
-    await Promise.all([living?.stop(), next?.stop()]);
+    await Promise.all([survivor?.stop(), next?.stop()]);
     await box?.stop();
     await rm(folder, { recursive: true, force: true });
   }, STEP_MS);
@@ -67,8 +67,8 @@ const ALL = [OF_THE_LOST, RENAMED_AFTERWARDS, SENT_AFTERWARDS];
     "has both clients' bookmarks, including changes made after the backup",
     async () => {
       expect(await restoreInto(box.dataFolder)).toMatch(/newer accounts, passwords and sessions were kept/);
-      await syncs(living);
-      expect(await living.bookmarks()).toEqual(expect.arrayContaining(ALL));
+      await syncs(survivor);
+      expect(await survivor.bookmarks()).toEqual(expect.arrayContaining(ALL));
       next = await startSyncingFirefox(box, ANA);
       await syncs(next);
       expect(await next.bookmarks()).toEqual(expect.arrayContaining(ALL));
@@ -81,10 +81,10 @@ const ALL = [OF_THE_LOST, RENAMED_AFTERWARDS, SENT_AFTERWARDS];
     'has all bookmarks after signing in again if the disk was lost',
     async () => {
       expect(await restoreInto(join(folder, 'new-disk'))).toMatch(/All users must sign in again/);
-      expect(await living.checkSession()).toBe(false);
-      await signIn(living, ANA);
-      await syncs(living);
-      expect(await living.bookmarks()).toEqual(expect.arrayContaining(ALL));
+      expect(await survivor.checkSession()).toBe(false);
+      await signIn(survivor, ANA);
+      await syncs(survivor);
+      expect(await survivor.bookmarks()).toEqual(expect.arrayContaining(ALL));
       next = await startSyncingFirefox(box, ANA);
       await syncs(next);
       expect(await next.bookmarks()).toEqual(expect.arrayContaining(ALL));

@@ -11,7 +11,7 @@ import { gunzipSync, gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { openDataFolder } from '../../app/box/data-folder.ts';
 import { copyData } from '../../app/operator/backup/copying.ts';
-import { accountOf, BIRTH, deviceOf, REQUESTER, sessionOf, tokenOf } from '../storage/records.ts';
+import { accountOf, CREATED_AT, deviceOf, REQUESTER, sessionOf, tokenOf } from '../storage/records.ts';
 import { ANAS, command, fillRecords, GLOBAL, META, record, syncIdIn } from './support/backups.ts';
 import { piclIdp } from './support/picl-idp.ts';
 import { makeStoppedBox, type StoppedBox, stoppedBoxAt, testFolder } from './support/stopped-box.ts';
@@ -113,12 +113,12 @@ describe('a backup', () => {
 describe('a restore into a folder with newer accounts', () => {
   test('restores records, but not old passwords, revoked sessions or deleted accounts', async () => {
     await backUp();
-    const changed = await box.seal({ ...ANA, generation: BIRTH + 5, authSalt: 'cc'.repeat(32) });
+    const changed = await box.seal({ ...ANA, generation: CREATED_AT + 5, authSalt: 'cc'.repeat(32) });
     await box.withAccounts(async (store) => {
       const { generation, authSalt, verifierVersion, sealedSecrets } = changed;
-      const password = { generation, authSalt, verifierVersion, sealedSecrets, keysChangedAt: BIRTH };
-      await store.setPassword(ANA, { seenGeneration: BIRTH, password, events: [] });
-      await store.deleteAccount(BEN, { deadAt: BIRTH + 6, onlyUnverified: false, events: [] });
+      const password = { generation, authSalt, verifierVersion, sealedSecrets, keysChangedAt: CREATED_AT };
+      await store.setPassword(ANA, { seenGeneration: CREATED_AT, password, events: [] });
+      await store.deleteAccount(BEN, { deadAt: CREATED_AT + 6, onlyUnverified: false, events: [] });
     });
     box.withRecords((records) => records.deleteCollections(101, 'bookmarks'));
 
@@ -126,12 +126,12 @@ describe('a restore into a folder with newer accounts', () => {
     expect(box.withRecords((records) => records.record(ANAS, 'a')?.payload)).toBe('sealed');
     await box.withAccounts(async (store) => {
       expect(await store.accountByUid(ANA.uid, REQUESTER)).toMatchObject({
-        generation: BIRTH + 5,
+        generation: CREATED_AT + 5,
         authSalt: changed.authSalt,
       });
       expect(await store.accountByUid(BEN.uid, REQUESTER)).toBeUndefined();
     });
-    expect(box.rows('SELECT deadAt FROM sessions')).toEqual([{ deadAt: BIRTH + 5 }, { deadAt: BIRTH + 6 }]);
+    expect(box.rows('SELECT deadAt FROM sessions')).toEqual([{ deadAt: CREATED_AT + 5 }, { deadAt: CREATED_AT + 6 }]);
   });
 
   test('keeps the data of newer users, and does not restore purged data', async () => {

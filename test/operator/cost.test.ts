@@ -12,7 +12,7 @@ import { CfnSecret } from 'aws-cdk-lib/aws-secretsmanager';
 import { readAssembly, resourcesOf, stacksOf } from '../../operator/assembly.ts';
 import { dollarsOf } from '../../operator/cost/lines.ts';
 import { type EnvironmentCost, priceEnvironment } from '../../operator/cost/price-environment.ts';
-import { MACHINES, SEARCH_MACHINES } from '../../operator/cost/prices.ts';
+import { INSTANCE_PRICES, OPENSEARCH_INSTANCE_PRICES } from '../../operator/cost/prices.ts';
 import { FREE, NOT_PRICED, PRICED } from '../../operator/cost/resource-lines.ts';
 import { INSTANCE_TYPES, SEARCH_VOLUMES_GIB_MAX } from '../../regions/aws-facts.ts';
 import { sharedStacks } from '../topology/support/assembly.ts';
@@ -22,7 +22,7 @@ import { piclIdp } from './support/picl-idp.ts';
 let assembly: TestAssembly | undefined;
 afterEach(() => assembly?.remove());
 
-function written(...builds: readonly Build[]): TestAssembly {
+function writeStacks(...builds: readonly Build[]): TestAssembly {
   const stacks = builds.map(
     (build, index) => [`prod-us-${index === 0 ? 'east-1' : 'west-2'}-services`, build] as const,
   );
@@ -31,7 +31,7 @@ function written(...builds: readonly Build[]): TestAssembly {
 }
 
 const costOf = (...builds: readonly Build[]) =>
-  priceEnvironment(stacksOf(readAssembly(written(...builds).folder), 'prod'));
+  priceEnvironment(stacksOf(readAssembly(writeStacks(...builds).folder), 'prod'));
 
 /** Maps each line of a cost group to its monthly cost, rounded to cents. */
 function linesOf({ groups }: EnvironmentCost, name: string): Readonly<Record<string, number>> {
@@ -40,7 +40,7 @@ function linesOf({ groups }: EnvironmentCost, name: string): Readonly<Record<str
 }
 
 /** Adds an Auto Scaling group whose instances have a role tag, like the real launch templates. */
-function machines(
+function addInstances(
   stack: Stack,
   role: string,
   { type = 'c7g.large', min = '3', max = '9', detailed = true, isPublic = false } = {},
@@ -68,7 +68,7 @@ function tagsOf(tags: Readonly<Record<string, string>>) {
 
 describe('instances', () => {
   test('are priced at minimum capacity, including volumes and monitoring', () => {
-    const cost = costOf((stack) => machines(stack, 'webhead', { min: '4' }));
+    const cost = costOf((stack) => addInstances(stack, 'webhead', { min: '4' }));
     expect(linesOf(cost, 'webheads')).toEqual({
       // 4 x 0.0725 $ x 730 hours; 40 GB x 0.08 $; 4 x 2.10 $.
       'c7g.large': 211.7,
@@ -79,8 +79,8 @@ describe('instances', () => {
 
   test('in initially empty groups are priced for Cassandra nodes but not for load generators', () => {
     const cost = costOf((stack) => {
-      machines(stack, 'ring-node', { type: 'm7g.xlarge', min: '0', max: '1', detailed: false });
-      machines(stack, 'generator', { min: '0', max: '5' });
+      addInstances(stack, 'ring-node', { type: 'm7g.xlarge', min: '0', max: '1', detailed: false });
+      addInstances(stack, 'generator', { min: '0', max: '5' });
     });
     expect(linesOf(cost, 'ring nodes')).toEqual({ 'm7g.xlarge': 119.14, 'root volumes': 0.8 });
     // Three metrics at $0.30 each.
@@ -90,8 +90,8 @@ describe('instances', () => {
 
   test('are charged for a public IP unless an Elastic IP replaces it', () => {
     const cost = costOf((stack) => {
-      machines(stack, 'generator', { min: '1', isPublic: true });
-      machines(stack, 'box', { min: '1', isPublic: true });
+      addInstances(stack, 'generator', { min: '1', isPublic: true });
+      addInstances(stack, 'box', { min: '1', isPublic: true });
       new CfnEIP(stack, 'Address', { domain: 'vpc', tags: tagsOf({ 'elastic-address': 'dev/box' }) });
     });
     expect(linesOf(cost, 'generators')).toMatchObject({ 'public IP address': 3.65 });
@@ -110,8 +110,8 @@ describe('instances', () => {
 
   test('of an unknown type are listed separately while the rest is still priced', () => {
     const cost = costOf((stack) => {
-      machines(stack, 'webhead', { type: 'x9z.huge' });
-      machines(stack, 'dbwriter');
+      addInstances(stack, 'webhead', { type: 'x9z.huge' });
+      addInstances(stack, 'dbwriter');
       new CfnDomain(stack, 'Search', { clusterConfig: { instanceType: 'x9z.huge.search', instanceCount: 2 } });
     });
     expect(cost.unknown).toEqual([
@@ -123,7 +123,7 @@ describe('instances', () => {
   });
 
   test('have a price for every configurable type', () => {
-    const priced = [...Object.keys(MACHINES), ...Object.keys(SEARCH_MACHINES)];
+    const priced = [...Object.keys(INSTANCE_PRICES), ...Object.keys(OPENSEARCH_INSTANCE_PRICES)];
     expect(priced).toEqual(
       expect.arrayContaining([...Object.keys(INSTANCE_TYPES), ...Object.keys(SEARCH_VOLUMES_GIB_MAX)]),
     );
@@ -194,8 +194,8 @@ describe('resources', () => {
 
   test('are grouped and sorted by descending cost', () => {
     const cost = costOf((stack) => {
-      machines(stack, 'keysigner', { type: 'c7g.medium' });
-      machines(stack, 'webhead');
+      addInstances(stack, 'keysigner', { type: 'c7g.medium' });
+      addInstances(stack, 'webhead');
       new CfnNatGateway(stack, 'Nat', { subnetId: 'a' });
     });
     const dollars = cost.groups.map(({ dollarsAMonth }) => dollarsAMonth);
@@ -207,7 +207,7 @@ describe('resources', () => {
   });
 
   test('of an unknown type are reported and fail the command', async () => {
-    const { folder } = written((stack) => {
+    const { folder } = writeStacks((stack) => {
       new CfnTable(stack, 'Table', { keySchema: [{ attributeName: 'id', keyType: 'HASH' }] });
     });
     const { code, stdout } = await piclIdp(['cost', 'prod', '--assembly', folder]);
@@ -218,16 +218,16 @@ describe('resources', () => {
 
 describe('the assumed traffic', () => {
   test('scales with the webhead count, can be overridden, and does not affect fixed costs', () => {
-    const { folder } = written((stack) => machines(stack, 'webhead'));
+    const { folder } = writeStacks((stack) => addInstances(stack, 'webhead'));
     const stacks = stacksOf(readAssembly(folder), 'prod');
-    const [assumed, said] = [priceEnvironment(stacks), priceEnvironment(stacks, { requestsPerSecond: 90 })];
+    const [assumed, actual] = [priceEnvironment(stacks), priceEnvironment(stacks, { requestsPerSecond: 90 })];
     expect(assumed.requestsPerSecond).toBe(9);
     const fixed = ({ groups }: EnvironmentCost) =>
       groups.flatMap(({ lines }) => lines.filter((line) => line.assumed !== true).map(dollarsOf));
-    expect(fixed(said)).toEqual(fixed(assumed));
+    expect(fixed(actual)).toEqual(fixed(assumed));
     // 90 requests per second is 236.52 million per month. At 2 kB each that is 473.04 GB, of which 100 are free.
     expect(linesOf(assumed, 'traffic')['to the internet, beyond the free 100 GB']).toBeUndefined();
-    expect(linesOf(said, 'traffic')['to the internet, beyond the free 100 GB']).toBe(33.57);
+    expect(linesOf(actual, 'traffic')['to the internet, beyond the free 100 GB']).toBe(33.57);
   });
 
   test.each(['0', '-1', 'many'])('rejects a rate of %s', async (rate) => {
@@ -269,12 +269,12 @@ describe('the fixture environments', () => {
 });
 
 test('JSON and text output report the same amounts', async () => {
-  const { folder } = written((stack) => machines(stack, 'webhead', { min: '4' }));
-  const [forPrograms, forPeople] = await Promise.all([
+  const { folder } = writeStacks((stack) => addInstances(stack, 'webhead', { min: '4' }));
+  const [jsonRun, textRun] = await Promise.all([
     piclIdp(['cost', 'prod', '--assembly', folder, '--json']),
     piclIdp(['cost', 'prod', '--assembly', folder]),
   ]);
-  const cost = JSON.parse(forPrograms.stdout);
+  const cost = JSON.parse(jsonRun.stdout);
   expect(cost).toMatchObject({ environment: 'prod', requestsPerSecond: 12, unknown: [], notPriced: [] });
   expect(cost.groups[0].lines[0]).toEqual({
     what: 'c7g.large',
@@ -285,10 +285,10 @@ test('JSON and text output report the same amounts', async () => {
     assumed: false,
     recalled: false,
   });
-  const said = forPeople.stdout.split('\n');
-  expect(said[0]).toBe(`prod: $${cost.dollarsAMonth} per month on demand, at an average of 12 requests per second`);
-  expect(said).toContainEqual(expect.stringMatching(/^ {2}4 x c7g\.large +211\.70 {2}0\.0725 \$\/hour$/));
-  expect(said).toContainEqual(expect.stringMatching(/detailed monitoring +8\.40 .*\(price from memory\)$/));
+  const actual = textRun.stdout.split('\n');
+  expect(actual[0]).toBe(`prod: $${cost.dollarsAMonth} per month on demand, at an average of 12 requests per second`);
+  expect(actual).toContainEqual(expect.stringMatching(/^ {2}4 x c7g\.large +211\.70 {2}0\.0725 \$\/hour$/));
+  expect(actual).toContainEqual(expect.stringMatching(/detailed monitoring +8\.40 .*\(price from memory\)$/));
 });
 
 test('the error for a missing assembly explains how to create one', async () => {

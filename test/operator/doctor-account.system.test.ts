@@ -27,12 +27,12 @@ import { CfnHealthCheck } from 'aws-cdk-lib/aws-route53';
 import { CfnSecret } from 'aws-cdk-lib/aws-secretsmanager';
 import type { AssembledStack } from '../../operator/assembly.ts';
 import { backupsCheck } from '../../operator/doctor/backups.ts';
-import { deployRightsCheck } from '../../operator/doctor/deploy-rights.ts';
+import { deployPermissionsCheck } from '../../operator/doctor/deploy-rights.ts';
 import type { Finding } from '../../operator/doctor/finding.ts';
 import { healthChecksCheck } from '../../operator/doctor/health-checks.ts';
-import { leftOverCheck } from '../../operator/doctor/left-over.ts';
-import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../tools/moto/moto.ts';
-import { startWholeAws, type WholeAws } from '../support/whole-aws.ts';
+import { orphanedResourcesCheck } from '../../operator/doctor/left-over.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
+import { type MotoProxy, startMotoProxy } from '../support/whole-aws.ts';
 import { alarmsCases } from './alarms-cases.ts';
 import { ACCOUNT, found, REGION, stacksWith } from './support/checks.ts';
 
@@ -44,25 +44,25 @@ const HANDLERS = {
 };
 
 let moto: Moto;
-let aws: WholeAws;
-const answers: Record<string, unknown> = {};
+let aws: MotoProxy;
+const responses: Record<string, unknown> = {};
 
 beforeAll(async () => {
   moto = await startMoto({ accountId: ACCOUNT });
-  aws = await startWholeAws(moto.url, answers);
+  aws = await startMotoProxy(moto.url, responses);
   Object.assign(process.env, moto.environment, { AWS_ENDPOINT_URL: aws.url });
   // Warm up moto, whose first CloudFormation call is slow.
   await fetch(moto.url, { method: 'POST', body: new URLSearchParams({ Action: 'ListStacks', Version: '2010-05-15' }) });
-}, MOTO_START_MS_MAX);
+}, MOTO_START_TIMEOUT_MS);
 afterAll(async () => {
   await aws.stop();
   await moto.stop();
 });
 beforeEach(async () => {
   await fetch(`${moto.url}/moto-api/reset`, { method: 'POST' });
-  answers['DescribeRegionSettings'] = { ResourceTypeOptInPreference: { EBS: true } };
-  answers['ListComponents'] = { componentVersionList: [] };
-  answers['DescribeType'] = `<Schema>${JSON.stringify({ handlers: HANDLERS })}</Schema>`;
+  responses['DescribeRegionSettings'] = { ResourceTypeOptInPreference: { EBS: true } };
+  responses['ListComponents'] = { componentVersionList: [] };
+  responses['DescribeType'] = `<Schema>${JSON.stringify({ handlers: HANDLERS })}</Schema>`;
 });
 
 /** Creates a stack. @returns its physical ids in template order. */
@@ -94,11 +94,11 @@ describe('backups', () => {
   };
 
   test('pass before the first deploy, and when every destination vault exists', async () => {
-    const well = [{ subject: 'backups us-east-1', verdict: 'ok', detail: 'AWS Backup is enabled for EBS' }];
-    expect(await found(backupsCheck, stacks)).toEqual(well);
+    const passing = [{ subject: 'backups us-east-1', verdict: 'ok', detail: 'AWS Backup is enabled for EBS' }];
+    expect(await found(backupsCheck, stacks)).toEqual(passing);
     await makeVault('us-east-1');
     await makeVault('us-west-2');
-    expect(await found(backupsCheck, stacks)).toEqual(well);
+    expect(await found(backupsCheck, stacks)).toEqual(passing);
   });
 
   test('fail without a destination vault and name the stack to deploy', async () => {
@@ -114,7 +114,7 @@ describe('backups', () => {
   });
 
   test('fail if AWS Backup is not enabled for EBS', async () => {
-    answers['DescribeRegionSettings'] = { ResourceTypeOptInPreference: { EBS: false } };
+    responses['DescribeRegionSettings'] = { ResourceTypeOptInPreference: { EBS: false } };
     expect(await found(backupsCheck, stacks)).toMatchObject([
       {
         verdict: 'fault',
@@ -161,15 +161,15 @@ describe('orphaned resources', () => {
       },
     }) as [AssembledStack];
     const subject = 'names of loadtest-us-east-1-images';
-    expect(await found(leftOverCheck, [images])).toEqual([{ subject, verdict: 'ok', detail: 'no conflicts' }]);
+    expect(await found(orphanedResourcesCheck, [images])).toEqual([{ subject, verdict: 'ok', detail: 'no conflicts' }]);
     const logs = new CloudWatchLogsClient({ region: REGION });
     for (const logGroupName of ['/loadtest/words', '/loadtest/words-of-others']) {
       await logs.send(new CreateLogGroupCommand({ logGroupName }));
     }
     logs.destroy();
     const arn = `arn:aws:imagebuilder:us-east-1:${ACCOUNT}:component/${COMPONENT}/1.0.0`;
-    answers['ListComponents'] = { componentVersionList: [{ name: COMPONENT, arn }] };
-    expect(await found(leftOverCheck, [images])).toEqual([
+    responses['ListComponents'] = { componentVersionList: [{ name: COMPONENT, arn }] };
+    expect(await found(orphanedResourcesCheck, [images])).toEqual([
       {
         subject,
         verdict: 'fault',
@@ -186,7 +186,7 @@ describe('orphaned resources', () => {
       'prod-us-east-1-logs': (stack) => void new CfnLogGroup(stack, 'Words', { logGroupName: '/prod/words' }),
     }) as [AssembledStack];
     await deploy(logs);
-    expect(await found(leftOverCheck, [logs])).toMatchObject([{ verdict: 'ok' }]);
+    expect(await found(orphanedResourcesCheck, [logs])).toMatchObject([{ verdict: 'ok' }]);
   });
 
   test('reports GuardDuty resources once the VPC has no instances, unless the stack has termination protection', async () => {
@@ -194,14 +194,14 @@ describe('orphaned resources', () => {
       'loadtest-us-east-1-network': (stack) => void new CfnVPC(stack, 'Vpc', { cidrBlock: '10.0.0.0/16' }),
     }) as [AssembledStack];
     const [VpcId] = await deploy(network);
-    expect(await found(leftOverCheck, [network])).toMatchObject([{ verdict: 'ok' }]);
+    expect(await found(orphanedResourcesCheck, [network])).toMatchObject([{ verdict: 'ok' }]);
     const ec2 = new EC2Client({ region: REGION });
     const ServiceName = 'com.amazonaws.us-east-1.guardduty-data';
     await ec2.send(new CreateVpcEndpointCommand({ VpcId, ServiceName, VpcEndpointType: 'Interface' }));
     const { Subnet: subnet } = await ec2.send(new CreateSubnetCommand({ VpcId, CidrBlock: '10.0.0.0/24' }));
     const one = { ImageId: 'ami-12c6146b', MinCount: 1, MaxCount: 1, SubnetId: subnet?.SubnetId };
     const { Instances: [machine] = [] } = await ec2.send(new RunInstancesCommand(one));
-    expect(await found(leftOverCheck, [network])).toEqual([
+    expect(await found(orphanedResourcesCheck, [network])).toEqual([
       {
         subject: 'network of loadtest-us-east-1-network',
         verdict: 'ok',
@@ -210,7 +210,7 @@ describe('orphaned resources', () => {
     ]);
     await ec2.send(new TerminateInstancesCommand({ InstanceIds: [machine?.InstanceId ?? ''] }));
     ec2.destroy();
-    expect(await found(leftOverCheck, [network])).toEqual([
+    expect(await found(orphanedResourcesCheck, [network])).toEqual([
       {
         subject: 'network of loadtest-us-east-1-network',
         verdict: 'fault',
@@ -218,7 +218,7 @@ describe('orphaned resources', () => {
         remedy: 'npm run destroy -- loadtest removes them',
       },
     ]);
-    expect(await found(leftOverCheck, [{ ...network, terminationProtection: true }])).toEqual([]);
+    expect(await found(orphanedResourcesCheck, [{ ...network, terminationProtection: true }])).toEqual([]);
   });
 });
 
@@ -236,7 +236,7 @@ describe("the CloudFormation execution role's permissions", () => {
     const { Policy: policy } = await iam.send(create);
     await iam.send(new AttachRolePolicyCommand({ RoleName: ROLE, PolicyArn: policy?.Arn }));
     iam.destroy();
-    return found(deployRightsCheck, stacks);
+    return found(deployPermissionsCheck, stacks);
   }
   const all = { Effect: 'Allow', Action: 'secretsmanager:*', Resource: '*' };
 

@@ -4,7 +4,7 @@ import { CreateAliasCommand, CreateKeyCommand, KMSClient, ListGrantsCommand } fr
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { regionFactsCheck } from '../../operator/doctor/region-facts.ts';
 import { sharedImagesCheck } from '../../operator/doctor/shared-images.ts';
-import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../tools/moto/moto.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
 import { PROD, regionOf } from '../support/construct-stack.ts';
 import { stacksAfter } from '../topology/support/synthesized.ts';
 import { examination, found } from './support/checks.ts';
@@ -15,7 +15,7 @@ let moto: Moto;
 beforeAll(async () => {
   moto = await startMoto({ accountId: PROD.account });
   Object.assign(process.env, moto.environment);
-}, MOTO_START_MS_MAX);
+}, MOTO_START_TIMEOUT_MS);
 afterAll(() => moto.stop());
 
 test('a region whose image is not baked fails, with the bake command', async () => {

@@ -5,25 +5,25 @@ import type { AssembledStack, Template } from '../../operator/assembly.ts';
 import type { Check } from '../../operator/doctor/finding.ts';
 import { mailIdentityCheck } from '../../operator/doctor/mail-identity.ts';
 import { nameConflictsCheck } from '../../operator/doctor/name-conflicts.ts';
-import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../tools/moto/moto.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
 import { europeanEnvironment } from '../stacks/support/european-environment.ts';
 import { stackWith } from '../support/stack-with.ts';
-import { startWholeAws, type WholeAws } from '../support/whole-aws.ts';
+import { type MotoProxy, startMotoProxy } from '../support/whole-aws.ts';
 
 const environment = europeanEnvironment();
 const [REGION, STACK, DOMAIN] = ['eu-west-1', 'perf-eu-west-1-edge', 'perf.example.net'];
 const ZONE_ID = environment.publicZone.id;
 
 let moto: Moto;
-let aws: WholeAws;
+let aws: MotoProxy;
 const answers: Record<string, unknown> = {};
 
 beforeAll(async () => {
   moto = await startMoto({ accountId: environment.account });
-  aws = await startWholeAws(moto.url, answers);
+  aws = await startMotoProxy(moto.url, answers);
   Object.assign(process.env, moto.environment, { AWS_ENDPOINT_URL: aws.url });
   await call('route53:CreateHostedZone', { Name: DOMAIN, CallerReference: ZONE_ID });
-}, MOTO_START_MS_MAX);
+}, MOTO_START_TIMEOUT_MS);
 afterAll(async () => {
   await aws.stop();
   await moto.stop();

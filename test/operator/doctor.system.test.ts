@@ -31,20 +31,20 @@ import { examine } from '../../operator/doctor/examine.ts';
 import type { Finding } from '../../operator/doctor/finding.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../tools/moto/moto.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
 import { DEV, PROD } from '../support/construct-stack.ts';
 import { type TestAssembly, writeAssembly } from './support/assembly.ts';
-import { piclIdp, said } from './support/picl-idp.ts';
+import { captureCommand, piclIdp } from './support/picl-idp.ts';
 
 const ACCOUNT = '333333333333';
 const REGION = 'us-east-1';
 const ROLE = `cdk-hnb659fds-cfn-exec-role-${ACCOUNT}-${REGION}`;
-const EVERYTHING = 'AdministratorAccess';
+const ADMIN_POLICY = 'AdministratorAccess';
 const PARENT = '/aws/service/canonical/ubuntu/server/24.04/stable/20260101/arm64/hvm/ebs-gp3/ami-id';
 const NO_IMAGE = 'ami-0000000000000ae01';
 
 let moto: Moto;
-let answers: { server: Server; sandbox: boolean; quotas: Record<string, number>; names: Record<string, string> };
+let stub: { server: Server; sandbox: boolean; quotas: Record<string, number>; names: Record<string, string> };
 let assembly: TestAssembly;
 let ec2: EC2Client;
 let iam: IAMClient;
@@ -54,7 +54,7 @@ let prefixListId = '';
 
 beforeAll(async () => {
   moto = await startMoto({ accountId: ACCOUNT });
-  answers = { server: await startAnswers(), sandbox: false, quotas: {}, names: {} };
+  stub = { server: await startStub(), sandbox: false, quotas: {}, names: {} };
   const settings = {
     region: REGION,
     endpoint: moto.url,
@@ -70,20 +70,20 @@ beforeAll(async () => {
   const lists = await ec2.send(new DescribeManagedPrefixListsCommand({ Filters: [name] }));
   prefixListId = lists.PrefixLists?.[0]?.PrefixListId ?? '';
   await bootstrap(new SSMClient(settings));
-  const { port } = answers.server.address() as AddressInfo;
+  const { port } = stub.server.address() as AddressInfo;
   const ours = `http://127.0.0.1:${port}`;
   Object.assign(process.env, moto.environment, { AWS_ENDPOINT_URL_SESV2: ours, AWS_ENDPOINT_URL_SERVICE_QUOTAS: ours });
   assembly = writeAssembly(ACCOUNT, { [`prod-${REGION}-all`]: (stack) => buildAll(stack, prefixListId) });
-}, MOTO_START_MS_MAX);
+}, MOTO_START_TIMEOUT_MS);
 afterAll(async () => {
   assembly.remove();
-  answers.server.close();
+  stub.server.close();
   await moto.stop();
 });
 beforeEach(() => {
-  answers.sandbox = false;
-  answers.quotas = { 'L-1216C47A': 64, 'L-0263D0A3': 5, 'L-F678F1CE': 5 };
-  answers.names = {
+  stub.sandbox = false;
+  stub.quotas = { 'L-1216C47A': 64, 'L-0263D0A3': 5, 'L-F678F1CE': 5 };
+  stub.names = {
     'L-1216C47A': 'Running On-Demand Standard (A, C, D, H, I, M, R, T, Z) instances',
     'L-0263D0A3': 'EC2-VPC Elastic IPs',
     'L-F678F1CE': 'VPCs per Region',
@@ -142,7 +142,7 @@ async function createPolicy(name: string): Promise<string> {
 }
 
 /** Starts a stub for SES v2 GetAccount and for GetServiceQuota. */
-async function startAnswers(): Promise<Server> {
+async function startStub(): Promise<Server> {
   const server = createServer((request, response) => {
     let body = '';
     request.on('data', (chunk: Buffer) => {
@@ -153,18 +153,18 @@ async function startAnswers(): Promise<Server> {
       if (request.url === '/v2/email/account') {
         const quota = { Max24HourSend: 50_000, MaxSendRate: 14, SentLast24Hours: 0 };
         response.end(
-          JSON.stringify({ ProductionAccessEnabled: !answers.sandbox, SendingEnabled: true, SendQuota: quota }),
+          JSON.stringify({ ProductionAccessEnabled: !stub.sandbox, SendingEnabled: true, SendQuota: quota }),
         );
         return;
       }
       const { QuotaCode: code } = JSON.parse(body);
-      const value = answers.quotas[code];
+      const value = stub.quotas[code];
       if (value === undefined) {
         response.statusCode = 400;
         response.end(JSON.stringify({ __type: 'AccessDeniedException', Message: 'not for you' }));
         return;
       }
-      response.end(JSON.stringify({ Quota: { QuotaCode: code, QuotaName: answers.names[code], Value: value } }));
+      response.end(JSON.stringify({ Quota: { QuotaCode: code, QuotaName: stub.names[code], Value: value } }));
     });
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -178,7 +178,7 @@ function environmentWith(changes: Partial<Environment> = {}): Environment {
   return { ...PROD, regions, publicZone: { id: zoneId, name: 'idp.example.org' }, shape: DEV.shape, ...changes };
 }
 
-interface Asked {
+interface RunOptions {
   readonly changes?: Partial<Environment>;
   readonly assembly?: TestAssembly;
   readonly fix?: boolean;
@@ -187,8 +187,8 @@ interface Asked {
 
 const delegated = async () => nameServers.map((name) => `${name.toUpperCase()}`).reverse();
 
-async function diagnosed({ changes, assembly: one = assembly, fix = false, resolveNs = delegated }: Asked = {}) {
-  const { code, stdout } = await said((output) =>
+async function runDoctor({ changes, assembly: one = assembly, fix = false, resolveNs = delegated }: RunOptions = {}) {
+  const { code, stdout } = await captureCommand((output) =>
     examine(
       environmentWith(changes),
       { assembly: one.folder, fix, json: true },
@@ -200,7 +200,7 @@ async function diagnosed({ changes, assembly: one = assembly, fix = false, resol
 }
 
 test('reports a verdict for every check and a fix for every failure', async () => {
-  const { code, faults, findings } = await diagnosed();
+  const { code, faults, findings } = await runDoctor();
   expect(code).toBe(1);
   expect(findings.map(({ subject, verdict }) => [subject, verdict])).toEqual([
     ['credentials', 'ok'],
@@ -231,13 +231,13 @@ test('--fix creates only the service-linked roles and is idempotent', async () =
     (await iam.send(new ListRolesCommand({ PathPrefix: '/aws-service-role/' }))).Roles?.length;
   expect(await rolesOf()).toBe(0);
   const subject = 'service-linked role of opensearchservice.amazonaws.com';
-  expect((await diagnosed()).of(subject)?.remedy).toBe('run picl-idp doctor prod --fix to create it');
-  expect((await diagnosed({ fix: true })).of(subject)).toMatchObject({
+  expect((await runDoctor()).of(subject)?.remedy).toBe('run picl-idp doctor prod --fix to create it');
+  expect((await runDoctor({ fix: true })).of(subject)).toMatchObject({
     verdict: 'ok',
     detail: expect.stringMatching(/, just created$/),
   });
   expect(await rolesOf()).toBe(2);
-  expect((await diagnosed({ fix: true })).of(subject)?.detail).not.toContain('just created');
+  expect((await runDoctor({ fix: true })).of(subject)?.detail).not.toContain('just created');
   expect(await rolesOf()).toBe(2);
 });
 
@@ -245,17 +245,17 @@ test('reports a missing or wrong DNS delegation with the name servers to set', a
   const nothing = Object.assign(new Error('queryNs ENOTFOUND'), { code: 'ENOTFOUND' });
   const sorted = nameServers.toSorted().join(', ');
   const remedy = `at the parent zone or the registrar of idp.example.org, set NS records to ${sorted}`;
-  const nobody = await diagnosed({ resolveNs: () => Promise.reject(nothing) });
-  expect(nobody.of(`zone ${zoneId}`)).toEqual({
+  const undelegated = await runDoctor({ resolveNs: () => Promise.reject(nothing) });
+  expect(undelegated.of(`zone ${zoneId}`)).toEqual({
     subject: `zone ${zoneId}`,
     verdict: 'fault',
     detail: `idp.example.org is delegated to no name servers, expected ${sorted}`,
     remedy,
   });
-  const other = await diagnosed({ resolveNs: async () => ['ns1.other.example.'] });
+  const other = await runDoctor({ resolveNs: async () => ['ns1.other.example.'] });
   expect(other.of(`zone ${zoneId}`)).toMatchObject({ verdict: 'fault', remedy });
   const silent = Object.assign(new Error('queryNs ETIMEOUT'), { code: 'ETIMEOUT' });
-  expect((await diagnosed({ resolveNs: () => Promise.reject(silent) })).of(`zone ${zoneId}`)).toMatchObject({
+  expect((await runDoctor({ resolveNs: () => Promise.reject(silent) })).of(`zone ${zoneId}`)).toMatchObject({
     verdict: 'cannot-tell',
     detail: 'Error: queryNs ETIMEOUT',
   });
@@ -263,31 +263,31 @@ test('reports a missing or wrong DNS delegation with the name servers to set', a
 
 test("fails if the hosted zone is missing or does not contain the environment's DNS names", async () => {
   const gone = 'Z0PROD789ABCDEFGHIJK';
-  const { of } = await diagnosed({ changes: { publicZone: { id: gone, name: 'idp.example.org' } } });
+  const { of } = await runDoctor({ changes: { publicZone: { id: gone, name: 'idp.example.org' } } });
   expect(of(`zone ${gone}`)).toMatchObject({
     verdict: 'fault',
     detail: 'the account has no public hosted zone with this id',
   });
-  const outside = await diagnosed({ changes: { accountsName: 'accounts.other.example.org' } });
+  const outside = await runDoctor({ changes: { accountsName: 'accounts.other.example.org' } });
   expect(outside.of(`zone ${zoneId}`)?.detail).toBe(
     'is idp.example.org, which does not contain accounts.other.example.org',
   );
 });
 
 test('reports the SES sandbox only if the environment uses SES', async () => {
-  answers.sandbox = true;
-  expect((await diagnosed()).of('mail us-east-1')).toMatchObject({
+  stub.sandbox = true;
+  expect((await runDoctor()).of('mail us-east-1')).toMatchObject({
     verdict: 'fault',
     remedy: expect.stringMatching(/^request production access in us-east-1: /),
   });
-  const { findings } = await diagnosed({ changes: { mail: { via: 'sink' } } });
+  const { findings } = await runDoctor({ changes: { mail: { via: 'sink' } } });
   expect(findings.length).toBeGreaterThan(0);
   expect(findings.filter(({ subject }) => subject.startsWith('mail'))).toEqual([]);
 });
 
 test('fails if a quota is below peak plus existing usage, and suggests the increase request', async () => {
   const subject = 'quota us-east-1: elastic addresses';
-  expect((await diagnosed()).of(subject)?.detail).toBe('needs up to 1, other resources use 0, the quota is 5');
+  expect((await runDoctor()).of(subject)?.detail).toBe('needs up to 1, other resources use 0, the quota is 5');
   const tags = [{ Key: 'picl-idp:environment', Value: 'prod' }];
   const own = new AllocateAddressCommand({
     Domain: 'vpc',
@@ -296,8 +296,8 @@ test('fails if a quota is below peak plus existing usage, and suggests the incre
   await ec2.send(own);
   for (let taken = 0; taken < 5; taken += 1) await ec2.send(new AllocateAddressCommand({ Domain: 'vpc' }));
   await ec2.send(new CreateVpcCommand({ CidrBlock: '10.99.0.0/16' }));
-  answers.quotas['L-1216C47A'] = 11;
-  const { of } = await diagnosed();
+  stub.quotas['L-1216C47A'] = 11;
+  const { of } = await runDoctor();
   expect(of(subject)).toMatchObject({
     verdict: 'fault',
     detail: 'needs up to 1, other resources use 5, the quota is 5',
@@ -313,16 +313,16 @@ test('fails if a quota is below peak plus existing usage, and suggests the incre
 });
 
 test('reports a quota code that refers to a different quota', async () => {
-  answers.names['L-F678F1CE'] = 'Subnets per VPC';
-  expect((await diagnosed()).of('quota us-east-1: VPCs')).toMatchObject({
+  stub.names['L-F678F1CE'] = 'Subnets per VPC';
+  expect((await runDoctor()).of('quota us-east-1: VPCs')).toMatchObject({
     verdict: 'cannot-tell',
     detail: 'Error: vpc L-F678F1CE is "Subnets per VPC", expected: VPCs',
   });
 });
 
 test('an AWS error makes one check inconclusive and the others still run', async () => {
-  answers.quotas = {};
-  const { of } = await diagnosed();
+  stub.quotas = {};
+  const { of } = await runDoctor();
   expect(of('quota us-east-1: VPCs')).toEqual({
     subject: 'quota us-east-1: VPCs',
     verdict: 'cannot-tell',
@@ -342,7 +342,7 @@ test.each([
   await cloudFormation.send(new CreateStackCommand({ StackName, TemplateBody: JSON.stringify(template), Parameters }));
   const put = { Name: '/cdk-bootstrap/hnb659fds/version', Type: 'String', Overwrite: true } as const;
   await ssm.send(new PutParameterCommand({ ...put, Value: '5' }));
-  const outdated = (await diagnosed()).of('bootstrap us-east-1');
+  const outdated = (await runDoctor()).of('bootstrap us-east-1');
   await ssm.send(new PutParameterCommand({ ...put, Value: '23' }));
   await cloudFormation.send(new DeleteStackCommand({ StackName }));
   expect(outdated?.remedy?.split(':policy/')[1]).toBe(ending);
@@ -353,20 +353,20 @@ test('reports a missing, outdated or administrator-level bootstrap with the comm
     /^npx cdk bootstrap aws:\/\/333333333333\/us-east-1 --termination-protection --cloudformation-execution-policies \S+$/,
   );
   // Moto starts without AWS managed policies, so create one with the same name.
-  const policyArn = await createPolicy(EVERYTHING);
+  const policyArn = await createPolicy(ADMIN_POLICY);
   await iam.send(new AttachRolePolicyCommand({ RoleName: ROLE, PolicyArn: policyArn }));
-  const everything = (await diagnosed()).of('bootstrap us-east-1');
+  const everything = (await runDoctor()).of('bootstrap us-east-1');
   await iam.send(new DetachRolePolicyCommand({ RoleName: ROLE, PolicyArn: policyArn }));
   const detail = 'the CloudFormation execution role has AdministratorAccess, expected a custom policy';
   expect(everything).toEqual({ subject: 'bootstrap us-east-1', verdict: 'fault', detail, remedy });
   const ssm = new SSMClient({ region: REGION });
   const put = { Name: '/cdk-bootstrap/hnb659fds/version', Type: 'String', Overwrite: true } as const;
   await ssm.send(new PutParameterCommand({ ...put, Value: '5' }));
-  const early = (await diagnosed()).of('bootstrap us-east-1');
+  const early = (await runDoctor()).of('bootstrap us-east-1');
   await ssm.send(new PutParameterCommand({ ...put, Value: '23' }));
   expect(early).toMatchObject({ verdict: 'fault', detail: 'has version 5, the templates need 6 or later' });
   const west = writeAssembly(ACCOUNT, { 'prod-us-west-2-network': () => undefined });
-  expect((await diagnosed({ assembly: west })).of('bootstrap us-west-2')).toMatchObject({
+  expect((await runDoctor({ assembly: west })).of('bootstrap us-west-2')).toMatchObject({
     verdict: 'fault',
     detail: 'the region is not bootstrapped',
   });
@@ -385,7 +385,7 @@ test('reports a wrong AZ mapping and a wrong S3 prefix list', async () => {
   });
   const zones = [{ name: 'us-east-1a', id: 'use1-az1', slot: 0 }];
   const regions = [{ ...primaryRegion(PROD), zones, ringNodes: [] }];
-  const { of } = await diagnosed({ assembly: odd, changes: { regions } });
+  const { of } = await runDoctor({ assembly: odd, changes: { regions } });
   odd.remove();
   expect(of('zones us-east-1')).toMatchObject({
     verdict: 'fault',
@@ -400,14 +400,14 @@ test('reports a wrong AZ mapping and a wrong S3 prefix list', async () => {
 test('reports an instance type that an Availability Zone does not offer', async () => {
   const zones = [{ name: 'us-east-1e', id: 'use1-az3', slot: 0 }];
   const regions = [{ ...primaryRegion(PROD), zones, ringNodes: [] }];
-  expect((await diagnosed({ changes: { regions } })).of('instance types us-east-1')).toMatchObject({
+  expect((await runDoctor({ changes: { regions } })).of('instance types us-east-1')).toMatchObject({
     verdict: 'fault',
     detail: 'm5.large is not offered in use1-az3',
   });
 });
 
 test('runs no other check or fix in the wrong account', async () => {
-  const { code, findings } = await diagnosed({ changes: { account: '210987654321' }, fix: true });
+  const { code, findings } = await runDoctor({ changes: { account: '210987654321' }, fix: true });
   expect(code).toBe(1);
   expect(findings).toEqual([
     {

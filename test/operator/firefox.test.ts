@@ -13,7 +13,7 @@ import { findFirefox } from '../../app/operator/firefox/installed.ts';
 import { piclIdp } from './support/picl-idp.ts';
 
 /** The fake browser: copies the profile's files to SEEN_FILE and exits with EXIT_CODE. */
-const STAND_IN = `#!/bin/sh
+const FAKE_FIREFOX = `#!/bin/sh
 for last; do :; done
 echo "opens $last" >"$SEEN_FILE"
 cat "$3/user.js" "$3/cert_override.txt" >>"$SEEN_FILE" 2>/dev/null
@@ -27,7 +27,7 @@ let url: string;
 let document: object = {};
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
-  writeFileSync(join(folder, 'firefox'), STAND_IN);
+  writeFileSync(join(folder, 'firefox'), FAKE_FIREFOX);
   chmodSync(join(folder, 'firefox'), 0o755);
   server = createServer((_request, response) => response.end(JSON.stringify(document)));
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -63,10 +63,10 @@ test('opens the sign-in page with the server configured, and removes the tempora
 test('finds an HTTPS box through its data folder and adds certificate exceptions for both servers', async () => {
   const { certificateFile, keyFile } = await openCertificate(join(folder, 'https'), Date.now());
   const certificate = { cert: readFileSync(certificateFile), key: readFileSync(keyFile) };
-  const box = createTlsServer(certificate, (_request, response) => response.end(JSON.stringify(answer)));
+  const box = createTlsServer(certificate, (_request, response) => response.end(JSON.stringify(discovery)));
   await new Promise<void>((resolve) => box.listen(0, '127.0.0.1', resolve));
   const accountsUrl = `https://127.0.0.1:${(box.address() as AddressInfo).port}`;
-  const answer = { auth_server_base_url: accountsUrl, sync_tokenserver_base_url: 'https://127.0.0.1:9002' };
+  const discovery = { auth_server_base_url: accountsUrl, sync_tokenserver_base_url: 'https://127.0.0.1:9002' };
   const own = { accountsUrl, certificateFile, dbwriterUrl: '', operatorSecret: '', signingSecret: '' };
   writeFileSync(join(folder, 'operators.json'), JSON.stringify(own), { mode: 0o600 });
   const { code, stderr } = await open(['--data', folder]);
@@ -103,8 +103,8 @@ test.each([
     { auth_server_base_url: 'http://a', sync_tokenserver_base_url: 'http://a/no-token-server' },
     'has no token server',
   ],
-])('reports a server that %s, and opens no browser', async (_what, answer, message) => {
-  document = answer;
+])('reports a server that %s, and opens no browser', async (_what, discovery, message) => {
+  document = discovery;
   rmSync(join(folder, 'seen'), { force: true });
   const { code, stderr } = await open(['--url', url]);
   expect({ code, hasOpened: existsSync(join(folder, 'seen')) }).toEqual({ code: 1, hasOpened: false });
@@ -119,9 +119,9 @@ test('explains what to do if the box or Firefox is missing', async () => {
 
 test('searches the PATH first, then the macOS application folders', () => {
   const onlyAt = (path: string) => (asked: string) => asked === path;
-  const machine = { platform: 'darwin', environment: { PATH: '/bin:/opt/bin', HOME: '/Users/me' } } as const;
-  const found = (path: string) => findFirefox({ ...machine, isProgram: onlyAt(path) });
-  expect(findFirefox({ ...machine, isProgram: () => true })).toBe('/bin/firefox');
+  const host = { platform: 'darwin', environment: { PATH: '/bin:/opt/bin', HOME: '/Users/me' } } as const;
+  const found = (path: string) => findFirefox({ ...host, isProgram: onlyAt(path) });
+  expect(findFirefox({ ...host, isProgram: () => true })).toBe('/bin/firefox');
   expect(found('/opt/bin/firefox-esr')).toBe('/opt/bin/firefox-esr');
   const ofMac = '/Users/me/Applications/Firefox.app/Contents/MacOS/firefox';
   expect(found(ofMac)).toBe(ofMac);

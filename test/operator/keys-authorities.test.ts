@@ -8,7 +8,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { type NodeSecret, nodeSecretSchema } from '../../app/cassandra-node/configuration/node-secret.ts';
 import { ringLoginSchema } from '../../app/operator/cluster/logins.ts';
 import {
-  type AuthoritiesParts,
+  type CaRotationDeps,
   prepareAuthorities,
   promoteAuthorities,
   readAuthorities,
@@ -17,8 +17,8 @@ import {
 import type { DeclaredSecret } from '../../operator/keys/declared-secrets.ts';
 import { openFileStore } from '../../operator/keys/file-store.ts';
 import type { SecretStore } from '../../operator/keys/secret-store.ts';
-import { secretsOfRing } from '../../operator/keys/target.ts';
-import { makeRingSecrets } from '../../tools/prove/ring/secrets.ts';
+import { clusterSecrets } from '../../operator/keys/target.ts';
+import { createClusterSecrets } from '../../tools/prove/ring/secrets.ts';
 
 const NODES = [
   { name: 'ring-1', address: '198.18.1.1' },
@@ -29,28 +29,28 @@ let folder: string;
 let store: SecretStore;
 let secrets: readonly DeclaredSecret[];
 /** The secret that each node has loaded. */
-let taken: Map<string, NodeSecret>;
+let loaded: Map<string, NodeSecret>;
 let written: string[];
-let oldMachines: readonly string[];
+let oldInstances: readonly string[];
 let pending: string | undefined;
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), 'picl-idp-authorities-'));
-  await makeRingSecrets({
+  await createClusterSecrets({
     secretsFolder: folder,
     regions: [{ nodes: NODES }],
     witness: { nodes: [] },
     spares: [],
   } as never);
-  [store, secrets, taken, written] = [openFileStore(folder), secretsOfRing(NODES), new Map(), []];
-  [oldMachines, pending] = [[], undefined];
-  await takeUp('ring-1', 'ring-2');
+  [store, secrets, loaded, written] = [openFileStore(folder), clusterSecrets(NODES), new Map(), []];
+  [oldInstances, pending] = [[], undefined];
+  await reload('ring-1', 'ring-2');
 });
 afterEach(() => rm(folder, { recursive: true }));
 
 const named = (name: string) => secrets.find((secret) => secret.name === name) as DeclaredSecret;
 const nodeSecret = (node: string) => store.read(named(`ring-node/${node}`), nodeSecretSchema);
-async function takeUp(...nodes: readonly string[]): Promise<void> {
-  for (const node of nodes) taken.set(node, await nodeSecret(node));
+async function reload(...nodes: readonly string[]): Promise<void> {
+  for (const node of nodes) loaded.set(node, await nodeSecret(node));
 }
 
 function described(text: string) {
@@ -58,10 +58,10 @@ function described(text: string) {
   return pems.map((pem) => ({ until: '', fingerprint: new X509Certificate(pem).fingerprint256 }));
 }
 
-const parts = (): AuthoritiesParts => ({
+const deps = (): CaRotationDeps => ({
   ...{ secrets, store, environment: 'test', now: Date.now },
   usedBy: async (node) => {
-    const secret = taken.get(node);
+    const secret = loaded.get(node);
     if (secret === undefined) return undefined;
     const use = (own: NodeSecret['clients'], authorities: string) => ({
       own: described(own.certificatePem)[0] as { until: string; fingerprint: string },
@@ -73,16 +73,16 @@ const parts = (): AuthoritiesParts => ({
     };
   },
   pendingPasswords: async () => pending,
-  startedBefore: async (role) => (role === 'webhead' ? oldMachines : []),
+  startedBefore: async (role) => (role === 'webhead' ? oldInstances : []),
   onWritten: ({ name }) => void written.push(name),
 });
 
 test('nodes trust each other at every step, whether or not they have loaded the newest secret', async () => {
   const stages: NodeSecret[] = [await nodeSecret('ring-1')];
   for (const step of [prepareAuthorities, promoteAuthorities, retireAuthorities]) {
-    await step(parts());
+    await step(deps());
     stages.push(await nodeSecret('ring-1'));
-    await takeUp('ring-1', 'ring-2');
+    await reload('ring-1', 'ring-2');
   }
   for (const [index, later] of stages.entries()) {
     const earlier = stages[index - 1] ?? later;
@@ -106,35 +106,35 @@ function isTrusted(certificatePem: string, authorityPem: string): boolean {
 }
 
 test('out-of-order steps are rejected and change nothing', async () => {
-  await expect(promoteAuthorities(parts())).rejects.toThrow('there is no next CA: run');
-  await prepareAuthorities(parts());
+  await expect(promoteAuthorities(deps())).rejects.toThrow('there is no next CA: run');
+  await prepareAuthorities(deps());
   written = [];
-  await expect(retireAuthorities(parts())).rejects.toThrow('the next CA has not been promoted');
-  await prepareAuthorities(parts());
+  await expect(retireAuthorities(deps())).rejects.toThrow('the next CA has not been promoted');
+  await prepareAuthorities(deps());
   expect(written).toEqual([]);
-  await takeUp('ring-1', 'ring-2');
-  await promoteAuthorities(parts());
-  await expect(prepareAuthorities(parts())).rejects.toThrow('the previous CAs are still trusted');
+  await reload('ring-1', 'ring-2');
+  await promoteAuthorities(deps());
+  await expect(prepareAuthorities(deps())).rejects.toThrow('the previous CAs are still trusted');
 });
 
 test('promote is rejected until all Cassandra nodes and service instances trust the next CA', async () => {
-  await prepareAuthorities(parts());
-  await takeUp('ring-1');
-  await expect(promoteAuthorities(parts())).rejects.toThrow('the newest secret is not yet loaded on ring-2');
-  await takeUp('ring-2');
-  oldMachines = ['i-1 in us-west-2'];
-  await expect(promoteAuthorities(parts())).rejects.toThrow('i-1 in us-west-2 (webhead) started before');
-  oldMachines = [];
-  await promoteAuthorities(parts());
-  await expect(retireAuthorities(parts())).rejects.toThrow('the newest secret is not yet loaded on ring-1, ring-2');
+  await prepareAuthorities(deps());
+  await reload('ring-1');
+  await expect(promoteAuthorities(deps())).rejects.toThrow('the newest secret is not yet loaded on ring-2');
+  await reload('ring-2');
+  oldInstances = ['i-1 in us-west-2'];
+  await expect(promoteAuthorities(deps())).rejects.toThrow('i-1 in us-west-2 (webhead) started before');
+  oldInstances = [];
+  await promoteAuthorities(deps());
+  await expect(retireAuthorities(deps())).rejects.toThrow('the newest secret is not yet loaded on ring-1, ring-2');
 });
 
 test('an interrupted step resumes where it stopped', async () => {
-  await prepareAuthorities(parts());
-  await takeUp('ring-1', 'ring-2');
+  await prepareAuthorities(deps());
+  await reload('ring-1', 'ring-2');
   let writes = 0;
   const dying = {
-    ...parts(),
+    ...deps(),
     onWritten: () => {
       writes += 1;
       if (writes === 3) throw new Error('stopped');
@@ -142,7 +142,7 @@ test('an interrupted step resumes where it stopped', async () => {
   };
   await expect(promoteAuthorities(dying)).rejects.toThrow('stopped');
   written = [];
-  await promoteAuthorities(parts());
+  await promoteAuthorities(deps());
   expect(written).toEqual(['ring-node/ring-2']);
   const steps = [...(await readAuthorities({ secrets, store })).values()].map(({ next, previousPem }) => [
     next === undefined,
@@ -156,6 +156,6 @@ test('an interrupted step resumes where it stopped', async () => {
 
 test('no secret is written while a password rotation is unfinished', async () => {
   pending = 'the newest password of webhead is not yet applied to Cassandra';
-  await expect(prepareAuthorities(parts())).rejects.toThrow(pending);
+  await expect(prepareAuthorities(deps())).rejects.toThrow(pending);
   expect(written).toEqual([]);
 });

@@ -14,15 +14,15 @@ import { keySetSchema } from '../../app/keysigner/key-set.ts';
 import { type DeclaredSecret, declaredSecrets } from '../../operator/keys/declared-secrets.ts';
 import { initKeys } from '../../operator/keys/init.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../tools/moto/moto.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
 import { DEV, PROD } from '../support/construct-stack.ts';
 import { smallEnvironment } from './support/environment.ts';
-import { piclIdp, said } from './support/picl-idp.ts';
+import { captureCommand, piclIdp } from './support/picl-idp.ts';
 
 const ACCOUNT = '333333333333';
 const PRIMARY = 'us-east-1';
 const OTHER = 'us-west-2';
-const RUN_MS_MAX = 60_000;
+const TEST_TIMEOUT_MS = 60_000;
 const DAY_MS = 86_400_000;
 
 const HEX_KEY = expect.stringMatching(/^[0-9a-f]{64}$/);
@@ -41,7 +41,7 @@ beforeAll(async () => {
   client = new SecretsManagerClient({ ...settings, region: PRIMARY });
   other = new SecretsManagerClient({ ...settings, region: OTHER });
   Object.assign(process.env, moto.environment);
-}, MOTO_START_MS_MAX);
+}, MOTO_START_TIMEOUT_MS);
 afterAll(() => moto.stop());
 
 beforeEach(() => {
@@ -52,7 +52,7 @@ beforeEach(() => {
 
 const nameOf = (secret: string, { name } = environment) => `picl-idp/${name}/${secret}`;
 const init = ({ of = environment, dryRun = false, json = false } = {}) =>
-  said((output) => initKeys(of, { dryRun, json }, output));
+  captureCommand((output) => initKeys(of, { dryRun, json }, output));
 
 /** Simulates deploying the secrets stack: creates empty secrets and their replicas. */
 async function deploy(declared: readonly DeclaredSecret[]): Promise<void> {
@@ -119,7 +119,7 @@ test(
       for (const secret of secretStrings(value)) expect(stdout).not.toContain(secret);
     }
   },
-  RUN_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -158,7 +158,7 @@ test(
     expect(internode.checkPrivateKey(createPrivateKey(node.internode.privateKeyPem))).toBe(true);
     expect(forClients.checkPrivateKey(createPrivateKey(node.clients.privateKeyPem))).toBe(true);
   },
-  RUN_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -183,7 +183,7 @@ test(
     });
     expect(names).toEqual(['DNS:logs.internal.idp.example.org', 'DNS:agent.logs.internal.idp.example.org']);
   },
-  RUN_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -211,7 +211,7 @@ test(
     }
     expect(await Promise.all(secrets.map(({ name }) => storedValue(name)))).toEqual(before);
   },
-  RUN_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -233,7 +233,7 @@ test(
     const { authorityPem } = await storedValue(nameOf('ring-role/operator', PROD));
     expect(authorityPem).toBe((await storedValue(nameOf('ring-authority/clients', PROD))).certificatePem);
   },
-  RUN_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -246,7 +246,7 @@ test(
     expect(stdout).toContain(`${nameOf('idp-key-set')}: would be created\n`);
     for (const { name } of secrets) expect(await versionsOf(name)).toBe(0);
   },
-  RUN_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -259,7 +259,7 @@ test(
     );
     expect(await versionsOf('idp-key-set')).toBe(0);
   },
-  RUN_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -276,7 +276,7 @@ test(
     await other.send(new DeleteSecretCommand({ SecretId: name, ForceDeleteWithoutRecovery: true }));
     expect(await init()).toMatchObject({ code: 0, stderr: '' });
   },
-  RUN_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -289,7 +289,7 @@ test(
     expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
     expect(stderr).toMatch(/^picl-idp: credentials: missing or rejected by AWS, expected account 333333333333: .+\n$/);
   },
-  RUN_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test('an environment that declares no secrets has nothing to fill', async () =>

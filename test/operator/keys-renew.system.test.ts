@@ -20,12 +20,12 @@ import { type RenewOptions, renewCertificates } from '../../operator/keys/renew.
 import { openSecretStore } from '../../operator/keys/secret-store.ts';
 import { environmentKeys } from '../../operator/keys/target.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../tools/moto/moto.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
 import { DEV } from '../support/construct-stack.ts';
 import { smallEnvironment } from './support/environment.ts';
-import { said } from './support/picl-idp.ts';
+import { captureCommand } from './support/picl-idp.ts';
 
-const RUN_MS_MAX = 60_000;
+const TEST_TIMEOUT_MS = 60_000;
 const DAY_MS = 86_400_000;
 const WITH_CERTIFICATES = [
   ...['authority log-authority', 'certificate log-router', 'authority ring-authority/nodes'],
@@ -46,7 +46,7 @@ beforeAll(async () => {
   client = new SecretsManagerClient({ ...settings, region: 'us-east-1' });
   other = new SecretsManagerClient({ ...settings, region: 'us-west-2' });
   Object.assign(process.env, moto.environment);
-}, MOTO_START_MS_MAX);
+}, MOTO_START_TIMEOUT_MS);
 afterAll(() => moto.stop());
 
 beforeEach(() => {
@@ -56,7 +56,7 @@ beforeEach(() => {
 
 const nameOf = (secret: string) => `picl-idp/${environment.name}/${secret}`;
 const renew = (options: Partial<RenewOptions> = {}) =>
-  said((output) => renewCertificates(environmentKeys(environment), { json: false, ...options }, output));
+  captureCommand((output) => renewCertificates(environmentKeys(environment), { json: false, ...options }, output));
 const examined = () =>
   certificatesCheck.run({ environment, stacks: [], fix: false, resolveNs: async () => [], contact: undefined });
 const inDays = (days: number) => new Date(Date.now() + days * DAY_MS).toISOString().slice(0, 10);
@@ -70,7 +70,7 @@ async function deploy(): Promise<void> {
 }
 
 async function init(): Promise<void> {
-  await said((output) => initKeys(environment, { dryRun: false, json: false }, output));
+  await captureCommand((output) => initKeys(environment, { dryRun: false, json: false }, output));
 }
 
 async function storedValue(secret: string, from = client) {
@@ -119,7 +119,7 @@ test(
       },
     ]);
   },
-  RUN_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -152,7 +152,7 @@ test(
     }
     expect((await renew()).stdout).not.toContain('renewed');
   },
-  RUN_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -179,32 +179,32 @@ test(
     expect(await store.readPrevious(secret, z.unknown(), Date.now() + 60_000)).toEqual({ value: 'later' });
     store.close();
   },
-  RUN_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
   'finds instances by role and launch time',
   async () => {
-    const machines = new EC2Client({
+    const ec2 = new EC2Client({
       ...{ endpoint: moto.url, region: 'us-west-2' },
       credentials: { accessKeyId: 'moto', secretAccessKey: 'moto' },
     });
     const Tags = Object.entries({ 'picl-idp:environment': environment.name, 'picl-idp:role': 'webhead' }).map(
       ([Key, Value]) => ({ Key, Value }),
     );
-    const { Instances: [machine] = [] } = await machines.send(
+    const { Instances: [instance] = [] } = await ec2.send(
       new RunInstancesCommand({
         ...{ ImageId: 'ami-00000000', MinCount: 1, MaxCount: 1, InstanceType: 'm7g.large' },
         TagSpecifications: [{ ResourceType: 'instance', Tags }],
       }),
     );
-    machines.destroy();
+    ec2.destroy();
     const { startedBefore } = environmentKeys(environment);
-    expect(await startedBefore('webhead', Date.now() + DAY_MS)).toEqual([`${machine?.InstanceId} in us-west-2`]);
+    expect(await startedBefore('webhead', Date.now() + DAY_MS)).toEqual([`${instance?.InstanceId} in us-west-2`]);
     expect(await startedBefore('webhead', Date.now() - DAY_MS)).toEqual([]);
     expect(await startedBefore('dbwriter', Date.now() + DAY_MS)).toEqual([]);
   },
-  RUN_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -215,7 +215,7 @@ test(
       `secret ${nameOf('log-router')} has no value: npx picl-idp keys init ${environment.name}`,
     );
   },
-  RUN_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test('a single-instance environment has no certificates to renew', () =>

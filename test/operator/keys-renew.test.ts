@@ -8,16 +8,16 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { nodeSecretSchema } from '../../app/cassandra-node/configuration/node-secret.ts';
 import { LoginRefused } from '../../app/operator/cluster/connect-fault.ts';
 import { type RingRole, ringLoginOf, ringLoginSchema } from '../../app/operator/cluster/logins.ts';
-import type { OpenRingSession, RingSession } from '../../app/operator/cluster/ring-session.ts';
+import type { CqlSession, OpenCqlSession } from '../../app/operator/cluster/ring-session.ts';
 import { createNodeCertificate } from '../../app/operator/keys/ring-certificates.ts';
-import { authoritySchema } from '../../operator/keys/authority.ts';
+import { caSecretSchema } from '../../operator/keys/authority.ts';
 import type { DeclaredSecret } from '../../operator/keys/declared-secrets.ts';
 import { openFileStore } from '../../operator/keys/file-store.ts';
 import { renewPasswords } from '../../operator/keys/passwords.ts';
 import { renewSecrets } from '../../operator/keys/renew.ts';
 import type { SecretStore } from '../../operator/keys/secret-store.ts';
-import { secretsOfRing } from '../../operator/keys/target.ts';
-import { makeRingSecrets } from '../../tools/prove/ring/secrets.ts';
+import { clusterSecrets } from '../../operator/keys/target.ts';
+import { createClusterSecrets } from '../../tools/prove/ring/secrets.ts';
 
 const DAY_MS = 86_400_000;
 const NODES = [
@@ -30,14 +30,14 @@ let store: SecretStore;
 let secrets: readonly DeclaredSecret[];
 beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), 'picl-idp-keys-'));
-  await makeRingSecrets({
+  await createClusterSecrets({
     secretsFolder: folder,
     regions: [{ nodes: NODES }],
     witness: { nodes: [] },
     spares: [],
   } as never);
   store = openFileStore(folder);
-  secrets = secretsOfRing(NODES);
+  secrets = clusterSecrets(NODES);
 });
 afterEach(() => rm(folder, { recursive: true }));
 
@@ -49,7 +49,7 @@ const named = (name: string): DeclaredSecret => {
 
 /** Replaces a node's client-facing certificate with one issued `days` ago. */
 async function age(name: string, days: number): Promise<void> {
-  const authority = await store.read(named('ring-authority/clients'), authoritySchema);
+  const authority = await store.read(named('ring-authority/clients'), caSecretSchema);
   const identity = { address: '198.18.1.1', domainNames: ['ring-1.ring.test'] } as const;
   const clients = await createNodeCertificate(authority, identity, Date.now() - days * DAY_MS);
   await store.replace(named(name), { ...(await store.read(named(name), nodeSecretSchema)), clients });
@@ -86,10 +86,10 @@ test('an interrupted --all run skips the certificates that it already issued', a
 });
 
 /** Returns a function that rotates passwords against a fake cluster with the given role passwords. */
-function ringOf(known: Map<string, string>) {
-  const open: OpenRingSession = async (_contact, { username, password }) => {
+function rotatorFor(known: Map<string, string>) {
+  const open: OpenCqlSession = async (_contact, { username, password }) => {
     if (known.get(username) !== password) throw new LoginRefused(`refused ${username}`);
-    return { close: async () => undefined } as RingSession;
+    return { close: async () => undefined } as CqlSession;
   };
   const login = async (role: RingRole) => {
     const secret = named(`ring-role/${role}`);
@@ -110,7 +110,7 @@ const knownNow = async () =>
 
 test('skips a role until its newest password is applied, so that the active password is not lost', async () => {
   const known = await knownNow();
-  const renewPasswordsOf = ringOf(known);
+  const renewPasswordsOf = rotatorFor(known);
   expect(await renewPasswordsOf({ dryRun: true })).toEqual(each('would-renew'));
   expect(await knownNow()).toEqual(known);
   expect(await renewPasswordsOf()).toEqual(each('renewed'));
@@ -125,7 +125,7 @@ test('rotates nothing if Cassandra rejects every password of a role', async () =
   const known = await knownNow();
   const before = new Map(known);
   known.set('tokenserver', 'another');
-  await expect(ringOf(known)()).rejects.toThrow(
+  await expect(rotatorFor(known)()).rejects.toThrow(
     'Cassandra rejects every password in the secret of role tokenserver: run npx picl-idp cluster init prod',
   );
   expect(await knownNow()).toEqual(before);

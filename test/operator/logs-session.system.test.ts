@@ -8,16 +8,16 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { EC2Client, RunInstancesCommand } from '@aws-sdk/client-ec2';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { createAuthority, createNodeCertificate } from '../../app/operator/keys/ring-certificates.ts';
-import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../tools/moto/moto.ts';
-import { startWholeAws, type WholeAws } from '../support/whole-aws.ts';
+import { createCa, createNodeCertificate } from '../../app/operator/keys/ring-certificates.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
+import { type MotoProxy, startMotoProxy } from '../support/whole-aws.ts';
 import { piclIdp } from './support/picl-idp.ts';
 import { type SearchDomain, startSearchDomain } from './support/search-domain.ts';
 
 const ACCOUNT = '333333333333';
 const REGION = 'us-east-1';
 const HOST = 'search.internal.idp.example.org';
-const MS_MAX = 120_000;
+const TEST_TIMEOUT_MS = 120_000;
 const LINE = { time: '2026-12-22T10:15:00.000Z', role: 'webhead', level: 40, errno: 201, msg: 'unavailable' };
 const POLICY = '/_plugins/_ism/policies/picl-idp-lines';
 
@@ -40,20 +40,20 @@ process.on('SIGINT', () => {
 
 let folder: string;
 let moto: Moto;
-let aws: WholeAws;
+let aws: MotoProxy;
 let domain: SearchDomain;
-let machine: string | undefined;
+let instanceId: string | undefined;
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
-  const authority = await createAuthority('search', Date.now());
+  const ca = await createCa('search', Date.now());
   const names = { address: '127.0.0.1', domainNames: [HOST] } as const;
-  domain = await startSearchDomain(await createNodeCertificate(authority, names, Date.now()), LINE);
-  writeFileSync(join(folder, 'authority.pem'), authority.certificatePem);
+  domain = await startSearchDomain(await createNodeCertificate(ca, names, Date.now()), LINE);
+  writeFileSync(join(folder, 'authority.pem'), ca.certificatePem);
   writeFileSync(join(folder, 'session-manager-plugin'), PLUGIN, { mode: 0o755 });
   moto = await startMoto({ accountId: ACCOUNT });
-  aws = await startWholeAws(moto.url, { TerminateSession: { SessionId: 'operator-1' } });
-}, MOTO_START_MS_MAX);
+  aws = await startMotoProxy(moto.url, { TerminateSession: { SessionId: 'operator-1' } });
+}, MOTO_START_TIMEOUT_MS);
 afterAll(async () => {
   domain?.close();
   await aws?.stop();
@@ -78,25 +78,25 @@ test(
       code: 1,
       stderr: expect.stringContaining(`no log router of prod is running in ${REGION}`),
     }),
-  MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
   'logs find tunnels through a log router and closes the session afterwards',
   async () => {
-    machine = await startRouter();
+    instanceId = await startRouter();
     expect(await logs('find', 'prod', '--errno', '201', '--since', '2026-12-22')).toEqual({
       code: 0,
       stdout: '2026-12-22 10:15:00.000 webhead WARN unavailable errno=201\n',
       stderr: '',
     });
-    const told = readFileSync(join(folder, 'sessions'), 'utf8').trim().split('\n');
+    const recorded = readFileSync(join(folder, 'sessions'), 'utf8').trim().split('\n');
     const request = {
-      Target: machine,
+      Target: instanceId,
       DocumentName: 'AWS-StartPortForwardingSessionToRemoteHost',
       Parameters: { host: [HOST], portNumber: ['443'], localPortNumber: [expect.stringMatching(/^\d+$/)] },
     };
-    expect(told.map((line) => JSON.parse(line))).toEqual([
+    expect(recorded.map((line) => JSON.parse(line))).toEqual([
       {
         session: { SessionId: 'operator-1', TokenValue: 'AAEAA', StreamUrl: expect.stringMatching(/^wss:/) },
         ...{ region: REGION, operation: 'StartSession', profile: '', request },
@@ -107,7 +107,7 @@ test(
     expect(aws.asked.get('StartSession')).toEqual([request]);
     expect(aws.asked.get('TerminateSession')).toEqual([{ SessionId: 'operator-1' }]);
   },
-  MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -136,7 +136,7 @@ test(
     expect(paths).toContain(`${POLICY}?if_seq_no=7&if_primary_term=1`);
     expect(paths).toContain('/_plugins/_ism/change_policy/picl-idp-lines-2026.12.22');
   },
-  MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -150,7 +150,7 @@ test(
     });
     expect(domain.asked.at(-1)).toMatchObject({ method: 'GET', path: '/_cat/indices?s=store.size:desc' });
   },
-  MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test("every request is signed with the operator's credentials for the domain's host name", () => {

@@ -7,15 +7,15 @@ import '../fixtures/mock-regions.ts';
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import * as z from 'zod';
-import { AGENT_FIELDS, LINE_FIELDS, OWN_FIELDS } from '../../app/platform/log-fields.ts';
+import { AGENT_FIELDS, LINE_FIELDS, LOGGER_FIELDS } from '../../app/platform/log-fields.ts';
 import { logsOfEnvironmentsCommand } from '../../operator/logs/command.ts';
 import { retentionPolicy } from '../../operator/logs/retention.ts';
 import { savedObjects } from '../../operator/logs/saved-objects.ts';
 import { linesTemplate } from '../../operator/logs/template.ts';
 import { VIEWS } from '../../operator/logs/views.ts';
-import { typed } from './support/picl-idp.ts';
+import { runInProcess } from './support/picl-idp.ts';
 
-const FIELDS = Object.keys({ ...LINE_FIELDS, ...AGENT_FIELDS, ...OWN_FIELDS });
+const FIELDS = Object.keys({ ...LINE_FIELDS, ...AGENT_FIELDS, ...LOGGER_FIELDS });
 
 test('indices have one replica if the domain has several nodes', () => {
   const copies = (machines: number) => linesTemplate({ machines }).template.settings.index.number_of_replicas;
@@ -35,7 +35,7 @@ test('the err field is mapped as an object', () =>
   }));
 
 test('for a single-instance environment, prints the command to run on the instance', async () => {
-  const { code, stderr } = await typed([logsOfEnvironmentsCommand()], ['logs', 'find', 'dev']);
+  const { code, stderr } = await runInProcess([logsOfEnvironmentsCommand()], ['logs', 'find', 'dev']);
   expect(code).toBe(1);
   const [, program = ''] = / (\/opt\S+) logs find --files \/var\/log\/picl-idp$/m.exec(stderr) ?? [];
   // The path must match the release directory in the systemd units.
@@ -106,7 +106,7 @@ describe('saved objects', () => {
 
   test('each saved search is named after a runbook entry', () => {
     const headings = [...readFileSync('docs/runbook.md', 'utf8').matchAll(/^## (.+)$/gm)].map(([, heading]) => heading);
-    expect(VIEWS.filter(({ article }) => !headings.includes(article))).toEqual([]);
+    expect(VIEWS.filter(({ runbookEntry }) => !headings.includes(runbookEntry))).toEqual([]);
   });
 
   test('saved searches use only declared log fields', () => {

@@ -23,7 +23,7 @@ const migrate = (...parameters: readonly string[]) =>
     ...parameters,
   ]);
 
-const STEPS = [
+const MIGRATIONS = [
   '0001-accounts',
   '0002-assignments',
   '0003-oauth',
@@ -36,12 +36,12 @@ const STEPS = [
 
 test('--dry-run lists pending migrations without creating the file, and a real run applies them once', async () => {
   const { file, folder } = temporary;
-  expect((await migrate('--dry-run')).stdout).toBe(`${file}: would run ${STEPS.join(', ')}\n`);
+  expect((await migrate('--dry-run')).stdout).toBe(`${file}: would run ${MIGRATIONS.join(', ')}\n`);
   expect(await readdir(folder)).toEqual([]);
   expect(JSON.parse((await migrate('--json')).stdout)).toEqual({
     file,
     dryRun: false,
-    steps: STEPS,
+    steps: MIGRATIONS,
   });
   expect((await migrate()).stdout).toBe(`${file}: the schema is current\n`);
   expect(JSON.parse((await migrate('--dry-run', '--json')).stdout)).toEqual({ file, dryRun: true, steps: [] });

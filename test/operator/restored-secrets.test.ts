@@ -4,7 +4,7 @@ import { chmod, cp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { createSigningSecret } from '../../app/assignments/signing-secret.ts';
-import { openDataFolder, secureStorageNode } from '../../app/box/data-folder.ts';
+import { ensureStorageNodeSecret, openDataFolder } from '../../app/box/data-folder.ts';
 import { createKeyring } from '../../app/dbwriter/keyring.ts';
 import { accountOf } from '../storage/records.ts';
 import { command, fillRecords } from './support/backups.ts';
@@ -101,7 +101,7 @@ describe('restored storage node secrets', () => {
   const secretsAt = async (path: string) => JSON.parse(await readFile(join(path, SIGNING), 'utf8')).nodeSecrets.nodes;
   const start = async (path: string, node = OWN, isOwn = true, addresses: readonly string[] = []) => {
     const data = await openDataFolder(path);
-    await secureStorageNode(data, node, { isOwn, addresses });
+    await ensureStorageNodeSecret(data, node, { isOwn, addresses });
     data.release();
     return secretsAt(path);
   };

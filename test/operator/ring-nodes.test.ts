@@ -1,9 +1,9 @@
 /** Tests how `picl-idp doctor` reports Cassandra nodes that are down. */
 
 import { expect, test } from '@jest/globals';
-import type { PlannedNode, RingPlan } from '../../app/operator/cluster/ring-plan.ts';
-import { silentFinding } from '../../operator/doctor/ring-nodes.ts';
-import { hostsThatAnswer } from './support/ring-hosts.ts';
+import type { ClusterPlan, PlannedNode } from '../../app/operator/cluster/ring-plan.ts';
+import { downNodesFinding } from '../../operator/doctor/ring-nodes.ts';
+import { stubNodeHosts } from './support/ring-hosts.ts';
 
 const HOUR_MS = 3_600_000;
 const node = (number: number, dataCentre: string): PlannedNode => ({
@@ -15,18 +15,18 @@ const node = (number: number, dataCentre: string): PlannedNode => ({
   seed: true,
 });
 const [FIRST, SECOND, THIRD] = [node(1, 'east'), node(2, 'east'), node(3, 'west')];
-const PLAN: RingPlan = { name: 'prod', dataCentres: [], nodes: [FIRST, SECOND, THIRD] };
+const PLAN: ClusterPlan = { name: 'prod', dataCentres: [], nodes: [FIRST, SECOND, THIRD] };
 
 /** @param away the downtime of ring-3 according to each responding node. */
 function findSilent(away: Readonly<Record<string, number>>) {
-  const hosts = hostsThatAnswer({
+  const hosts = stubNodeHosts({
     status: async ({ name }) => {
       const ms = away[name];
       if (ms === undefined) throw new Error('it does not answer');
       return { awayMs: { [THIRD.address]: ms } };
     },
   });
-  return silentFinding([THIRD], { named: 'prod', plan: PLAN, openHosts: () => hosts });
+  return downNodesFinding([THIRD], { named: 'prod', plan: PLAN, openHosts: () => hosts });
 }
 
 test('recommends a repair if the longest reported downtime exceeds the hint window', async () => {

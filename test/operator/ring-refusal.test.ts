@@ -6,13 +6,9 @@
 import type { AddressInfo } from 'node:net';
 import { createServer, type TLSSocket } from 'node:tls';
 import { beforeAll, expect, test } from '@jest/globals';
-import {
-  type CertifiedKey,
-  createAuthority,
-  createNodeCertificate,
-} from '../../app/operator/keys/ring-certificates.ts';
-import type { RingTarget } from '../../operator/cluster/target.ts';
-import { findRing } from '../../operator/doctor/ring.ts';
+import { type CertifiedKey, createCa, createNodeCertificate } from '../../app/operator/keys/ring-certificates.ts';
+import type { ClusterTarget } from '../../operator/cluster/target.ts';
+import { checkCassandra } from '../../operator/doctor/ring.ts';
 
 const HOST = '127.0.0.1';
 const NAME = 'ring-1.ring.test';
@@ -26,7 +22,7 @@ let authority: CertifiedKey;
 let certificate: CertifiedKey;
 beforeAll(async () => {
   const now = Date.now();
-  authority = await createAuthority('clients', now);
+  authority = await createCa('clients', now);
   certificate = await createNodeCertificate(authority, { address: HOST, domainNames: [NAME] }, now);
 });
 
@@ -48,7 +44,7 @@ async function findOnly({
     socket.on('error', () => undefined).on('data', (frame) => socket.write(answer(frame)));
   });
   await new Promise<void>((done) => server.listen(0, HOST, done));
-  const target: RingTarget = {
+  const target: ClusterTarget = {
     named: 'prod',
     plan: { name: 'prod', dataCentres: [], nodes: [] },
     contact: { host: HOST, port: port ?? (server.address() as AddressInfo).port, certificateName },
@@ -61,7 +57,7 @@ async function findOnly({
       throw new RangeError('doctor must not query instances after a failed login');
     },
   };
-  const findings = await findRing(target);
+  const findings = await checkCassandra(target);
   for (const socket of sockets) socket.destroy();
   server.close();
   expect(findings).toHaveLength(1);
@@ -96,7 +92,7 @@ function text(value: string): Buffer {
 }
 
 test('reports a wrong CA as an error', async () => {
-  const { certificatePem: authorityPem } = await createAuthority('another', Date.now());
+  const { certificatePem: authorityPem } = await createCa('another', Date.now());
   expect(await findOnly({ authorityPem })).toMatchObject({
     verdict: 'fault',
     detail: expect.stringContaining('was not signed by the CA in the secret of role operator'),

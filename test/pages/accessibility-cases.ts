@@ -7,7 +7,7 @@ import { simulateFirefox } from '../support/simulated-firefox.ts';
 import { newAddress, type OpenedPages, PASSWORD, STEP_MS } from './opened-pages.ts';
 import { syncingDevice } from './sync-data-cases.ts';
 
-const LOOKS = [
+const DISPLAYS = [
   { colorScheme: 'light', width: 1280 },
   // Equivalent to 1280 pixels at 400% zoom. See WCAG 2.2, 1.4.10
   { colorScheme: 'dark', width: 320 },
@@ -19,9 +19,9 @@ export function accessibilityCases(on: OpenedPages): void {
     beforeEach(() => on.context.addInitScript({ content: axe.source }));
 
     /** Returns one line per violation in the current view. */
-    const faults = async (): Promise<readonly string[]> => {
+    const findViolations = async (): Promise<readonly string[]> => {
       const found: string[] = [];
-      for (const { colorScheme, width } of LOOKS) {
+      for (const { colorScheme, width } of DISPLAYS) {
         await on.page.emulateMedia({ colorScheme });
         await on.page.setViewportSize({ width, height: 800 });
         const { violations } = await on.page.evaluate<AxeResults>(
@@ -41,11 +41,11 @@ export function accessibilityCases(on: OpenedPages): void {
       'on /pages/%s, including its error state',
       async (path) => {
         await on.page.goto(`${on.accountsUrl}/pages/${path}?email=nobody@example.org`);
-        expect(await faults()).toEqual([]);
+        expect(await findViolations()).toEqual([]);
         for (const field of await on.page.locator('[type=password]:visible').all()) await field.fill(PASSWORD);
         await on.page.getByRole('button').click();
         await on.page.locator('#status.refused').waitFor();
-        expect(await faults()).toEqual([]);
+        expect(await findViolations()).toEqual([]);
       },
       STEP_MS,
     );
@@ -56,10 +56,10 @@ export function accessibilityCases(on: OpenedPages): void {
         await simulateFirefox(on.context);
         await on.page.goto(`${on.accountsUrl}/?context=oauth_webchannel_v1&action=signup`);
         await on.page.getByRole('group', { name: 'What to sync' }).waitFor();
-        expect(await faults()).toEqual([]);
+        expect(await findViolations()).toEqual([]);
         await on.signUp();
         await on.page.getByRole('heading', { name: 'Confirm your address' }).waitFor();
-        expect(await faults()).toEqual([]);
+        expect(await findViolations()).toEqual([]);
       },
       STEP_MS,
     );
@@ -73,14 +73,14 @@ export function accessibilityCases(on: OpenedPages): void {
         await client.putDevice(sessionToken, { name: 'My laptop', type: 'desktop' });
         await (await syncingDevice(client, sessionToken, on.tokensUrl))('tabs', 1000);
         await on.page.goto(`${on.accountsUrl}/pages/`);
-        expect(await faults()).toEqual([]);
+        expect(await findViolations()).toEqual([]);
         await on.shown().getByLabel('E-mail').fill(email);
         await on.shown().getByLabel('Password').fill(PASSWORD);
         await on.page.keyboard.press('Enter');
         await on.page.getByRole('button', { name: 'Sign out: My laptop' }).waitFor();
         await on.page.locator('#deletion').waitFor();
         for (const summary of await on.page.locator('summary').all()) await summary.click();
-        expect(await faults()).toEqual([]);
+        expect(await findViolations()).toEqual([]);
       },
       STEP_MS,
     );

@@ -8,7 +8,7 @@ import { problemsIn, startBareBrowser } from '../support/browser.ts';
 
 export const PASSWORD = 'a long password';
 export const STEP_MS = 60_000;
-const START_MS_MAX = 90_000;
+const START_TIMEOUT_MS = 90_000;
 
 export interface OpenedPages {
   readonly accountsUrl: string;
@@ -46,7 +46,7 @@ export function openPages(parameters: () => readonly string[]): OpenedPages {
   };
   beforeAll(async () => {
     [box, browser] = await Promise.all([startBox({ parameters: parameters() }), startBareBrowser()]);
-  }, START_MS_MAX);
+  }, START_TIMEOUT_MS);
   afterAll(async () => {
     await browser?.close();
     await box?.stop();

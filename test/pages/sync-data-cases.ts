@@ -2,7 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import { type AccountsClient, createAccountsClient } from '../../app/client/client.ts';
-import { askNode } from '../support/storage-node.ts';
+import { callStorageNode } from '../support/storage-node.ts';
 import { newAddress, type OpenedPages, PASSWORD, STEP_MS } from './opened-pages.ts';
 
 const FIREFOX = '5882386c6d801776';
@@ -15,11 +15,11 @@ export async function syncingDevice(client: AccountsClient, sessionToken: string
   const { keyRotationTimestamp: keysChangedAt } = (await client.scopedKeyData(sessionToken, asked))[SYNC] ?? {};
   const keyId = `${keysChangedAt}-${Buffer.alloc(16, 1).toString('base64url')}`;
   const headers = { authorization: `Bearer ${accessToken}`, 'x-keyid': keyId };
-  const token = (await (await fetch(tokensUrl, { headers })).json()) as Parameters<typeof askNode>[0];
+  const token = (await (await fetch(tokensUrl, { headers })).json()) as Parameters<typeof callStorageNode>[0];
   return async (collection: string, characters: number) => {
     const body = JSON.stringify([{ id: 'a', payload: 'x'.repeat(characters) }]);
     const headers = { 'content-type': 'application/json' };
-    const { status } = await askNode(token, { method: 'POST', path: `/storage/${collection}`, headers, body });
+    const { status } = await callStorageNode(token, { method: 'POST', path: `/storage/${collection}`, headers, body });
     expect(status).toBe(200);
   };
 }

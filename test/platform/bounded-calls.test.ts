@@ -1,22 +1,22 @@
 /** Tests cached calls, timeouts and restart backoff. */
 
 import { expect, test } from '@jest/globals';
-import { once, withTimeout } from '../../app/platform/bounded-calls.ts';
+import { cachedCall, withTimeout } from '../../app/platform/bounded-calls.ts';
 import { createRestartBackoff } from '../../app/platform/restart-backoff.ts';
 
-function question() {
+function setUp() {
   const asked: PromiseWithResolvers<number>[] = [];
   const clock = { now: 0 };
-  const ask = once({ everyMs: 1000, timeoutMs: 50, now: () => clock.now }, () => {
-    const answer = Promise.withResolvers<number>();
-    asked.push(answer);
-    return answer.promise;
+  const ask = cachedCall({ everyMs: 1000, timeoutMs: 50, now: () => clock.now }, () => {
+    const result = Promise.withResolvers<number>();
+    asked.push(result);
+    return result.promise;
   });
   return { ask, asked, clock };
 }
 
 test('callers share one result until the interval has passed', async () => {
-  const { ask, asked, clock } = question();
+  const { ask, asked, clock } = setUp();
   const both = [ask(), ask()];
   asked[0]?.resolve(1);
   expect(await Promise.all(both)).toEqual([1, 1]);
@@ -30,7 +30,7 @@ test('callers share one result until the interval has passed', async () => {
 });
 
 test('an error is cached for the same interval as a result', async () => {
-  const { ask, asked, clock } = question();
+  const { ask, asked, clock } = setUp();
   const failed = ask();
   asked[0]?.reject(new Error('no store'));
   await expect(failed).rejects.toThrow('no store');
@@ -42,11 +42,11 @@ test('an error is cached for the same interval as a result', async () => {
 });
 
 test('a hung call times out and is not repeated before then', async () => {
-  const { ask, asked, clock } = question();
-  const unanswered = ask();
+  const { ask, asked, clock } = setUp();
+  const pending = ask();
   clock.now = 5000;
-  expect(ask()).toBe(unanswered);
-  await expect(unanswered).rejects.toMatchObject({ name: 'AskTimedOut' });
+  expect(ask()).toBe(pending);
+  await expect(pending).rejects.toMatchObject({ name: 'AskTimedOut' });
   void ask().catch(() => undefined);
   expect(asked).toHaveLength(2);
 });

@@ -28,7 +28,7 @@ const DBWRITER = {
   DBWRITER_LIMITS: 'false',
 };
 
-function faultsOf(read: () => unknown): readonly string[] {
+function collectErrors(read: () => unknown): readonly string[] {
   try {
     read();
   } catch (error) {
@@ -37,8 +37,8 @@ function faultsOf(read: () => unknown): readonly string[] {
   }
   return [];
 }
-const dbwriterFaults = (changes: Record<string, string | undefined>) =>
-  faultsOf(() => readDbwriterConfig({ ...DBWRITER, ...changes }));
+const dbwriterErrors = (changes: Record<string, string | undefined>) =>
+  collectErrors(() => readDbwriterConfig({ ...DBWRITER, ...changes }));
 
 describe("reading a role's configuration", () => {
   test('returns typed, frozen settings and ignores unrelated variables', () => {
@@ -48,13 +48,13 @@ describe("reading a role's configuration", () => {
   });
 
   test('reports every error with the received and allowed values', () => {
-    const faults = dbwriterFaults({
+    const errors = dbwriterErrors({
       DBWRITER_PORT: '70000',
       DBWRITER_LIMITS: 'yes',
       DBWRITER_URL: 'ftp://x',
       DBWRITER_SQLITE_FILE: undefined,
     });
-    expect(faults).toEqual([
+    expect(errors).toEqual([
       'DBWRITER_PORT: got "70000", allowed: a whole number from 0 to 65535',
       'DBWRITER_URL: got "ftp://x", allowed: an http or https URL without a query or trailing slash',
       'DBWRITER_LIMITS: got "yes", allowed: true or false',
@@ -63,12 +63,12 @@ describe("reading a role's configuration", () => {
   });
 
   test('suggests the nearest name for a misspelled setting', () =>
-    expect(dbwriterFaults({ DBWRITER_PROT: '1' })).toEqual([
+    expect(dbwriterErrors({ DBWRITER_PROT: '1' })).toEqual([
       'DBWRITER_PROT: is no setting, did you mean DBWRITER_PORT?',
     ]));
 
   test('reports other errors along with a misspelled setting', () =>
-    expect(dbwriterFaults({ DBWRITER_PROT: '1', DBWRITER_SMTP_HOST: undefined, DBWRITER_PORT: '-1' })).toEqual([
+    expect(dbwriterErrors({ DBWRITER_PROT: '1', DBWRITER_SMTP_HOST: undefined, DBWRITER_PORT: '-1' })).toEqual([
       'DBWRITER_PORT: got "-1", allowed: a whole number from 0 to 65535',
       'DBWRITER_SMTP_HOST: is required by the smtp transport',
       'DBWRITER_PROT: is no setting, did you mean DBWRITER_PORT?',
@@ -76,18 +76,18 @@ describe("reading a role's configuration", () => {
 
   test.each(['http://:hunter2@x', 'http://x/', 'http://x?y', 'http://x#y', 'x', 'file:///x'])(
     'rejects the URL %s',
-    (url) => expect(dbwriterFaults({ DBWRITER_URL: url })).toHaveLength(1),
+    (url) => expect(dbwriterErrors({ DBWRITER_URL: url })).toHaveLength(1),
   );
 
   test('omits secret values from errors', () => {
-    const faults = dbwriterFaults({ DBWRITER_WEBHEAD_SECRET: 'hunter2' }).join();
-    expect(faults).toContain('DBWRITER_WEBHEAD_SECRET: got a value that is not shown');
-    expect(faults).not.toContain('hunter2');
+    const errors = dbwriterErrors({ DBWRITER_WEBHEAD_SECRET: 'hunter2' }).join();
+    expect(errors).toContain('DBWRITER_WEBHEAD_SECRET: got a value that is not shown');
+    expect(errors).not.toContain('hunter2');
   });
 
   test('rejects migrations at startup with Cassandra', () =>
     expect(
-      dbwriterFaults({
+      dbwriterErrors({
         DBWRITER_STORE: 'cassandra',
         DBWRITER_SQLITE_FILE: undefined,
         DBWRITER_CASSANDRA_CONTACT_POINTS: '10.20.64.10',
@@ -100,36 +100,36 @@ describe("reading a role's configuration", () => {
     ]));
 
   test('rejects a bounce queue without SES', () =>
-    expect(dbwriterFaults({ DBWRITER_BOUNCE_QUEUE_URL: 'https://sqs.us-east-1.amazonaws.com/1/bounces' })).toEqual([
+    expect(dbwriterErrors({ DBWRITER_BOUNCE_QUEUE_URL: 'https://sqs.us-east-1.amazonaws.com/1/bounces' })).toEqual([
       'DBWRITER_BOUNCE_QUEUE_URL: got "https://sqs.us-east-1.amazonaws.com/1/bounces", allowed: unset unless the transport is ses',
     ]));
 
   test('reports missing dependent settings', () => {
-    expect(dbwriterFaults({ DBWRITER_SMTP_HOST: undefined })).toEqual([
+    expect(dbwriterErrors({ DBWRITER_SMTP_HOST: undefined })).toEqual([
       'DBWRITER_SMTP_HOST: is required by the smtp transport',
     ]);
-    expect(dbwriterFaults({ DBWRITER_MAIL_TRANSPORT: 'ses' })).toEqual([
+    expect(dbwriterErrors({ DBWRITER_MAIL_TRANSPORT: 'ses' })).toEqual([
       'DBWRITER_SES_REGION: is required by the ses transport',
     ]);
-    expect(dbwriterFaults({ DBWRITER_TLS_CERTIFICATE_FILE: '/x' }).join()).toContain(
+    expect(dbwriterErrors({ DBWRITER_TLS_CERTIFICATE_FILE: '/x' }).join()).toContain(
       'must be set together with DBWRITER_TLS_PRIVATE_KEY_FILE',
     );
   });
 
   test('defaults to production', () =>
-    expect(dbwriterFaults({ DBWRITER_ENVIRONMENT: undefined })).toEqual([
+    expect(dbwriterErrors({ DBWRITER_ENVIRONMENT: undefined })).toEqual([
       'DBWRITER_PUBLIC_URL: got "http://127.0.0.1:9000", allowed: an https URL in production',
       'DBWRITER_LIMITS: got "false", allowed: true in production',
     ]));
 });
 
 test('an empty environment reports every required setting', () => {
-  const missing = (faults: readonly string[]) =>
-    faults.map((fault) => fault.match(/^[A-Z]+_(\w+): is missing, allowed: ./)?.[1]);
-  expect(missing(faultsOf(() => readKeysignerConfig({})))).toEqual([
+  const missing = (errors: readonly string[]) =>
+    errors.map((message) => message.match(/^[A-Z]+_(\w+): is missing, allowed: ./)?.[1]);
+  expect(missing(collectErrors(() => readKeysignerConfig({})))).toEqual([
     ...['PORT', 'URL', 'DOMAIN', 'ISSUER', 'TOKEN_KEY_SET_SECRET', 'WEBHEAD_SECRET'],
   ]);
-  expect(missing(faultsOf(() => readWebheadConfig({})))).toEqual([
+  expect(missing(collectErrors(() => readWebheadConfig({})))).toEqual([
     ...['PORT', 'PROCESSES', 'PUBLIC_URL', 'CONTENT_URL', 'PAGES_FOLDER', 'STORE'],
     ...['DBWRITER_URL', 'DBWRITER_SECRET', 'KEYSIGNER_URL', 'KEYSIGNER_SECRET'],
     ...['STRETCHER_THREADS', 'REDIRECT_DOMAIN'],

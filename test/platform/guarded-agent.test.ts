@@ -44,7 +44,7 @@ test.each(['8.8.8.8', '1.1.1.1', '172.32.0.1', '2606:4700::1111', '2a00:1450::1'
 );
 
 describe('the agent', () => {
-  const refusalOf = async (url: string, lookup?: Parameters<typeof createGuardedAgent>[0]['lookup']) => {
+  const errorOf = async (url: string, lookup?: Parameters<typeof createGuardedAgent>[0]['lookup']) => {
     const dispatcher = createGuardedAgent({
       ...LIMITS,
       allowPrivate: false,
@@ -70,15 +70,15 @@ describe('the agent', () => {
   afterAll(() => void own.close());
 
   test.each(['127.0.0.1', '[::ffff:7f00:1]', '0x7f000001', '2130706433'])('blocks %s', async (host) => {
-    expect(await refusalOf(`https://${host}:${port()}/`)).toBeInstanceOf(AddressRefused);
+    expect(await errorOf(`https://${host}:${port()}/`)).toBeInstanceOf(AddressRefused);
     expect(connections).toBe(0);
   });
 
   test('blocks plain HTTP', async () =>
-    expect(await refusalOf(`http://127.0.0.1:${port()}/`)).toMatchObject({ message: 'only https is allowed' }));
+    expect(await errorOf(`http://127.0.0.1:${port()}/`)).toMatchObject({ message: 'only https is allowed' }));
 
   test('blocks a host name if any of its addresses is private', async () => {
-    const error = await refusalOf(`https://push.example:${port()}/`, (_name, _options, callback) =>
+    const error = await errorOf(`https://push.example:${port()}/`, (_name, _options, callback) =>
       callback(null, [
         { address: '127.0.0.1', family: 4 },
         { address: '8.8.8.8', family: 4 },
@@ -89,9 +89,9 @@ describe('the agent', () => {
   });
 
   test('with allowPrivate, connects to loopback but still limits response size and ignores redirects', async () => {
-    const server = createServer((incoming, answer) => {
-      if (incoming.url === '/away') answer.writeHead(302, { location: '/' }).end();
-      else answer.end('x'.repeat(5000));
+    const server = createServer((incoming, response) => {
+      if (incoming.url === '/away') response.writeHead(302, { location: '/' }).end();
+      else response.end('x'.repeat(5000));
     });
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;

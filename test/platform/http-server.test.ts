@@ -54,11 +54,11 @@ async function startServer(
         ? connect(port, '127.0.0.1', () => socket.write(bytes))
         : connectTls({ port, host: '127.0.0.1', rejectUnauthorized: false }, () => socket.write(bytes));
     server.sockets.push(socket);
-    let heard = '';
+    let received = '';
     socket.on('data', (text) => {
-      heard += text;
+      received += text;
     });
-    const closed = new Promise<string>((resolve) => socket.once('close', () => resolve(heard)));
+    const closed = new Promise<string>((resolve) => socket.once('close', () => resolve(received)));
     socket.on('error', () => undefined);
     return { closed, ready: new Promise((resolve) => socket.once(options.tls ? 'secureConnect' : 'connect', resolve)) };
   };
@@ -81,17 +81,17 @@ describe('a malformed request', () => {
     ],
   ])('%s, and its connection is closed', async (_what, bytes, status) => {
     const { speak } = await startServer();
-    const heard = await speak(bytes).closed;
-    expect(heard).toContain(status);
-    expect(heard).toContain('content-type: application/json');
-    expect(heard).toMatch(/\r\n\r\n\{"error":"Bad Request"\}$/);
+    const received = await speak(bytes).closed;
+    expect(received).toContain(status);
+    expect(received).toContain('content-type: application/json');
+    expect(received).toMatch(/\r\n\r\n\{"error":"Bad Request"\}$/);
   });
 
   test("gets the service's custom response, with Content-Length in bytes", async () => {
     const malformedAnswer = { headers: () => ({ timestamp: '1' }), body: '{"message":"é"}' };
     const { speak } = await startServer({ malformedAnswer });
-    const heard = await speak('?\r\n\r\n').closed;
-    expect(heard).toContain('timestamp: 1\r\ncontent-length: 16\r\n\r\n{"message":"é"}');
+    const received = await speak('?\r\n\r\n').closed;
+    expect(received).toContain('timestamp: 1\r\ncontent-length: 16\r\n\r\n{"message":"é"}');
   });
 });
 
@@ -127,13 +127,13 @@ describe('the health check routes', () => {
   });
 
   test('run one dependency check for concurrent requests', async () => {
-    let asked = 0;
+    let checks = 0;
     const { app } = await startServer({}, async () => {
-      asked += 1;
+      checks += 1;
     });
-    const answers = await Promise.all(Array.from({ length: 10 }, () => app.inject('/__heartbeat__')));
-    expect(answers.map(({ statusCode }) => statusCode)).toEqual(Array(10).fill(200));
-    expect(asked).toBe(1);
+    const responses = await Promise.all(Array.from({ length: 10 }, () => app.inject('/__heartbeat__')));
+    expect(responses.map(({ statusCode }) => statusCode)).toEqual(Array(10).fill(200));
+    expect(checks).toBe(1);
   });
 
   test('fail the heartbeat but not the load balancer check when a dependency fails', async () => {

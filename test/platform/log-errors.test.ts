@@ -1,7 +1,7 @@
 /** Tests error serialization and redaction for the log. */
 
 import { expect, test } from '@jest/globals';
-import { describeError, describeReason, withoutSecrets } from '../../app/platform/log-errors.ts';
+import { describeError, describeReason, redactSecrets } from '../../app/platform/log-errors.ts';
 import { leakedSecrets } from '../support/leaked-secrets.ts';
 
 const TOKEN = 'ab'.repeat(32);
@@ -76,7 +76,7 @@ test.each([
   ['550 <sales/jane@example.org>', '550 <…@…>'],
   ['GET /v1/account/jane@example.org', 'GET /v1/account/…@…'],
 ])('redacts %p to %p', (text, masked) => {
-  expect(withoutSecrets(text)).toBe(masked);
+  expect(redactSecrets(text)).toBe(masked);
   expect(leakedSecrets(masked, [])).toEqual([]);
 });
 
@@ -91,4 +91,4 @@ test.each([
   'at run (file:///opt/picl-idp/node_modules/@aws-sdk/client.js:10:15)',
   'at run (node_modules/@aws-sdk/client.js:10:15)',
   'internal-picl-idp-loadtest-dbwriter-1234567890.us-east-1.elb.amazonaws.com',
-])('does not redact %p', (text) => expect(withoutSecrets(text)).toBe(text));
+])('does not redact %p', (text) => expect(redactSecrets(text)).toBe(text));

@@ -28,7 +28,7 @@ const neverLost = () => {
 };
 
 test('names a file after its first write and the pid, and makes it group-readable', () => {
-  const write = createSegmentWriter({ folder, tellLost: neverLost, now: () => START });
+  const write = createSegmentWriter({ folder, onDropped: neverLost, now: () => START });
   expect(names()).toEqual([]);
   write('one\n');
   write('two\n');
@@ -39,7 +39,7 @@ test('names a file after its first write and the pid, and makes it group-readabl
 
 test('starts a new file at the size limit or after a day', () => {
   let at = START;
-  const write = createSegmentWriter({ folder, tellLost: neverLost, now: () => at, bytesMax: 8 });
+  const write = createSegmentWriter({ folder, onDropped: neverLost, now: () => at, bytesMax: 8 });
   for (const line of ['one\n', 'two\n', 'three\n']) {
     write(line);
     at += 1;
@@ -51,7 +51,7 @@ test('starts a new file at the size limit or after a day', () => {
 
 test('starts a new file within 10 s if the current one is deleted', () => {
   let at = START;
-  const write = createSegmentWriter({ folder, tellLost: neverLost, now: () => at });
+  const write = createSegmentWriter({ folder, onDropped: neverLost, now: () => at });
   write('one\n');
   rmSync(join(folder, names()[0] ?? ''));
   at += 10_000;
@@ -81,7 +81,7 @@ const CUT_WRITER = `
   const { createSegmentWriter } = await import(process.argv[1]);
   process.on('SIGXFSZ', () => undefined);
   const limit = (bytes) => spawnSync('prlimit', ['--pid', String(process.pid), '--fsize=' + bytes + ':unlimited']);
-  const write = createSegmentWriter({ folder: process.argv[2], tellLost: (lines) => write(lines + ' lost\\n') });
+  const write = createSegmentWriter({ folder: process.argv[2], onDropped: (lines) => write(lines + ' lost\\n') });
   write('a'.repeat(899) + '\\n');
   limit(1000);
   for (const letter of ['b', 'c', 'd']) write(letter.repeat(199) + '\\n');

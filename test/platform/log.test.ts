@@ -2,27 +2,27 @@
 
 import { expect, test } from '@jest/globals';
 import { createLogger, type Log } from '../../app/platform/log.ts';
-import { AGENT_FIELDS, LINE_FIELDS, OWN_FIELDS } from '../../app/platform/log-fields.ts';
+import { AGENT_FIELDS, LINE_FIELDS, LOGGER_FIELDS } from '../../app/platform/log-fields.ts';
 
-function listeningLog(): { log: Log; lines: Record<string, unknown>[] } {
+function recordingLog(): { log: Log; lines: Record<string, unknown>[] } {
   const lines: Record<string, unknown>[] = [];
   return { log: createLogger({ service: 'webhead', write: (line) => void lines.push(JSON.parse(line)) }), lines };
 }
 
 test('a line has the standard fields, and all of its fields are defined', () => {
-  const { log, lines } = listeningLog();
+  const { log, lines } = recordingLog();
   log.error({ uid: 'a', err: new Error('gone') }, 'a request failed');
   expect(lines).toEqual([
     expect.objectContaining({ level: 50, service: 'webhead', pid: process.pid, uid: 'a', msg: 'a request failed' }),
   ]);
   const names = Object.entries(lines[0] ?? {}).flatMap(([name, value]) =>
-    name === 'err' ? Object.keys(value as object).map((member) => `err.${member}`) : [name],
+    name === 'err' ? Object.keys(value as object).map((key) => `err.${key}`) : [name],
   );
-  expect(names.filter((name) => !(name in OWN_FIELDS || name in LINE_FIELDS))).toEqual([]);
+  expect(names.filter((name) => !(name in LOGGER_FIELDS || name in LINE_FIELDS))).toEqual([]);
 });
 
 test('line ids are unique across the loggers of a process', () => {
-  const [one, another] = [listeningLog(), listeningLog()];
+  const [one, another] = [recordingLog(), recordingLog()];
   for (const { log } of [one, another, one]) log.info('a line');
   const ids = [...one.lines, ...another.lines].map(({ id }) => id);
   expect(new Set(ids).size).toBe(3);
@@ -30,13 +30,13 @@ test('line ids are unique across the loggers of a process', () => {
 });
 
 test('email addresses are redacted from `reason`', () => {
-  const { log, lines } = listeningLog();
+  const { log, lines } = recordingLog();
   log.warn({ reason: 'no such mailbox: jane@example.org' }, 'a mail did not leave');
   expect(lines[0]).toMatchObject({ reason: 'no such mailbox: …@…' });
 });
 
 test('an unknown or wrongly typed field does not compile', () => {
-  const { log, lines } = listeningLog();
+  const { log, lines } = recordingLog();
   const password = { uid: 'a', password: 'b' };
   // @ts-expect-error: unknown, and in a variable
   log.info(password, 'a line');
@@ -46,6 +46,6 @@ test('an unknown or wrongly typed field does not compile', () => {
 });
 
 test('logger, agent and caller field names do not overlap', () => {
-  const names = [OWN_FIELDS, AGENT_FIELDS, LINE_FIELDS].flatMap((fields) => Object.keys(fields));
+  const names = [LOGGER_FIELDS, AGENT_FIELDS, LINE_FIELDS].flatMap((fields) => Object.keys(fields));
   expect(names).toHaveLength(new Set(names).size);
 });

@@ -22,27 +22,27 @@ beforeEach(async () => {
   folder = await mkdtemp(join(tmpdir(), 'picl-idp-cluster-'));
   broken = join(folder, 'broken');
   service = runProgram('cluster.ts', broken);
-  await service.said('listening', 2);
+  await service.waitForLog('listening', 2);
   url = `http://127.0.0.1:${service.log[0]?.port}`;
   clients = new Agent({ connections: CLIENTS, pipelining: 1 });
 });
 afterEach(async () => {
   await clients.destroy();
   service.signal('SIGTERM');
-  expect((await service.ended()).code).toBe(0);
+  expect((await service.waitForExit()).code).toBe(0);
   await rm(folder, { recursive: true });
 });
 
 /** Returns the pid of the responding worker. Uses a new connection each time, so that all workers are reached. */
-async function answeringPid(): Promise<number> {
+async function respondingPid(): Promise<number> {
   const { body } = await request(url, { reset: true });
   const { pid } = (await body.json()) as { pid: number };
   return pid;
 }
 
-async function answeringPids(): Promise<ReadonlySet<number>> {
+async function respondingPids(): Promise<ReadonlySet<number>> {
   const pids = new Set<number>();
-  for (let count = 0; count < 12; count += 1) pids.add(await answeringPid());
+  for (let count = 0; count < 12; count += 1) pids.add(await respondingPid());
   return pids;
 }
 
@@ -51,78 +51,78 @@ async function answeringPids(): Promise<ReadonlySet<number>> {
  * @returns the number of responses
  * @throws if any request fails
  */
-async function underLoad(happening: () => Promise<void>): Promise<number> {
-  let answers = 0;
-  let asking = true;
-  const asked = Array.from({ length: CLIENTS }, async () => {
-    while (asking) {
+async function underLoad(action: () => Promise<void>): Promise<number> {
+  let responses = 0;
+  let running = true;
+  const loops = Array.from({ length: CLIENTS }, async () => {
+    while (running) {
       const { statusCode, body } = await request(url, { dispatcher: clients });
       await body.dump();
       if (statusCode !== 200) throw new Error(`responded with ${statusCode}`);
-      answers += 1;
+      responses += 1;
     }
   });
-  const all = Promise.all(asked);
-  await Promise.race([all, happening()]);
-  const duringEvent = answers;
-  await Promise.race([all, until('responses after the event', () => answers > duringEvent + 100)]);
-  asking = false;
+  const all = Promise.all(loops);
+  await Promise.race([all, action()]);
+  const duringEvent = responses;
+  await Promise.race([all, until('responses after the event', () => responses > duringEvent + 100)]);
+  running = false;
   await all;
-  return answers;
+  return responses;
 }
 
 test('sending SIGTERM to each worker in turn fails no requests on keep-alive connections', async () => {
-  const first = await answeringPids();
+  const first = await respondingPids();
   expect(first.size).toBe(2);
-  const answers = await underLoad(async () => {
+  const responses = await underLoad(async () => {
     let listening = 2;
     for (const pid of first) {
       process.kill(pid, 'SIGTERM');
       listening += 1;
-      await service.said('listening', listening);
+      await service.waitForLog('listening', listening);
     }
   });
-  expect(answers).toBeGreaterThan(100);
-  const second = await answeringPids();
+  expect(responses).toBeGreaterThan(100);
+  const second = await respondingPids();
   expect(second.size).toBe(2);
   expect([...second].filter((pid) => first.has(pid))).toEqual([]);
 });
 
 test('overlapping SIGHUPs replace each worker once and fail no requests', async () => {
-  const first = await answeringPids();
+  const first = await respondingPids();
   await underLoad(async () => {
     service.signal('SIGHUP');
-    await service.said('listening', 3);
+    await service.waitForLog('listening', 3);
     service.signal('SIGHUP');
     await until('both workers to be new', async () => {
-      const now = await answeringPids();
+      const now = await respondingPids();
       return now.size === 2 && [...now].every((pid) => !first.has(pid));
     });
-    await service.said('rolled', 2);
+    await service.waitForLog('rolled', 2);
   });
   expect(service.log.filter(({ msg }) => msg === 'listening')).toHaveLength(4);
 });
 
 test('old workers keep serving if new workers fail to start', async () => {
-  const first = await answeringPids();
+  const first = await respondingPids();
   await writeFile(broken, '');
   await underLoad(async () => {
     service.signal('SIGHUP');
-    await service.said('a new worker failed to start: keeping the old workers');
+    await service.waitForLog('a new worker failed to start: keeping the old workers');
   });
-  expect(await answeringPids()).toEqual(first);
+  expect(await respondingPids()).toEqual(first);
 });
 
 test.each([
   ['exits immediately', '', 'a process ended and will be restarted'],
   ['cannot be spawned', 'no process', 'failed to spawn a process; retrying'],
 ])('a killed worker is replaced, with retries if the replacement %s', async (_what, why, line) => {
-  const [victim = 0] = await answeringPids();
+  const [victim = 0] = await respondingPids();
   await writeFile(broken, why);
   process.kill(victim, 'SIGKILL');
-  await service.said(line, 2);
-  expect((await answeringPids()).size).toBe(1);
+  await service.waitForLog(line, 2);
+  expect((await respondingPids()).size).toBe(1);
   await rm(broken);
-  await service.said('listening', 3);
-  expect((await answeringPids()).size).toBe(2);
+  await service.waitForLog('listening', 3);
+  expect((await respondingPids()).size).toBe(2);
 });

@@ -77,7 +77,7 @@ async function freePort(): Promise<number> {
   return port;
 }
 
-const ask = (url: string, uid: string) =>
+const send = (url: string, uid: string) =>
   fetch(url, {
     method: 'POST',
     body: JSON.stringify({ uid }),
@@ -87,7 +87,7 @@ const ask = (url: string, uid: string) =>
 test("all of a request's log lines share one unique id across services", async () => {
   const { lines, frontUrl } = await startServices();
   const uids = Array.from({ length: 20 }, (_, number) => `uid-${number}`);
-  await Promise.all(uids.map((uid) => ask(frontUrl, uid)));
+  await Promise.all(uids.map((uid) => send(frontUrl, uid)));
   await until('all lines', () => lines.length === 5 * uids.length);
   const idsOf = (uid: string) => new Set(lines.filter((line) => line.uid === uid).map(({ requestId }) => requestId));
   const ids = uids.map((uid) => [...idsOf(uid)]);
@@ -97,7 +97,7 @@ test("all of a request's log lines share one unique id across services", async (
 
 test('the id of an unsigned request is ignored', async () => {
   const { lines, backUrl } = await startServices();
-  expect((await ask(backUrl, 'a')).status).toBe(401);
+  expect((await send(backUrl, 'a')).status).toBe(401);
   await until('a line', () => lines.length === 1);
   expect(lines[0]?.requestId).toMatch(/^[0-9a-f]{20}-/);
 });

@@ -14,19 +14,19 @@ const KEY = 'ab'.repeat(32);
 describe('a Secrets Manager secret', () => {
   const environment = { ...process.env };
   let endpoint: Server;
-  let asked: { headers: IncomingHttpHeaders; body: unknown }[] = [];
-  let answer: { status: number; body: object };
+  let requests: { headers: IncomingHttpHeaders; body: unknown }[] = [];
+  let stubResponse: { status: number; body: object };
   beforeEach(async () => {
-    asked = [];
+    requests = [];
     endpoint = createServer((request, response) => {
       let body = '';
       request.on('data', (text) => {
         body += text;
       });
       request.on('end', () => {
-        asked.push({ headers: request.headers, body: JSON.parse(body) });
-        response.writeHead(answer.status, { 'content-type': 'application/x-amz-json-1.1' });
-        response.end(JSON.stringify(answer.body));
+        requests.push({ headers: request.headers, body: JSON.parse(body) });
+        response.writeHead(stubResponse.status, { 'content-type': 'application/x-amz-json-1.1' });
+        response.end(JSON.stringify(stubResponse.body));
       });
     });
     await new Promise<void>((resolve) => endpoint.listen(0, '127.0.0.1', resolve));
@@ -44,21 +44,21 @@ describe('a Secrets Manager secret', () => {
   });
 
   test('is fetched by name', async () => {
-    answer = { status: 200, body: { Name: 'prod/webhead', SecretString: 'hush' } };
+    stubResponse = { status: 200, body: { Name: 'prod/webhead', SecretString: 'hush' } };
     expect(await readSecret('secretsmanager:prod/webhead')).toBe('hush');
-    expect(asked).toHaveLength(1);
-    expect(asked[0]?.body).toEqual({ SecretId: 'prod/webhead' });
-    expect(asked[0]?.headers['x-amz-target']).toBe('secretsmanager.GetSecretValue');
+    expect(requests).toHaveLength(1);
+    expect(requests[0]?.body).toEqual({ SecretId: 'prod/webhead' });
+    expect(requests[0]?.headers['x-amz-target']).toBe('secretsmanager.GetSecretValue');
   });
 
   test('is named in the error if it is missing or binary', async () => {
-    answer = { status: 400, body: { __type: 'ResourceNotFoundException' } };
+    stubResponse = { status: 400, body: { __type: 'ResourceNotFoundException' } };
     await expect(readSecret('secretsmanager:gone')).rejects.toMatchObject({
       name: 'SecretUnavailable',
       message: 'secret secretsmanager:gone cannot be read',
       cause: { name: 'ResourceNotFoundException' },
     });
-    answer = { status: 200, body: { Name: 'binary', SecretBinary: 'AAAA' } };
+    stubResponse = { status: 200, body: { Name: 'binary', SecretBinary: 'AAAA' } };
     await expect(readSecret('secretsmanager:binary')).rejects.toThrow('secret secretsmanager:binary holds no text');
   });
 
@@ -67,9 +67,9 @@ describe('a Secrets Manager secret', () => {
       current: { id: 'webhead-2', key: KEY },
       previous: { id: previous, key: KEY },
     });
-    answer = { status: 200, body: { SecretString: JSON.stringify(pair('webhead-1')) } };
+    stubResponse = { status: 200, body: { SecretString: JSON.stringify(pair('webhead-1')) } };
     expect(await readPairSecrets('secretsmanager:pair')).toEqual(pair('webhead-1'));
-    answer = { status: 200, body: { SecretString: JSON.stringify(pair('webhead-2')) } };
+    stubResponse = { status: 200, body: { SecretString: JSON.stringify(pair('webhead-2')) } };
     await expect(readPairSecrets('secretsmanager:pair')).rejects.toThrow('previous.id (custom)');
   });
 });

@@ -4,7 +4,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals';
-import { createAuthority, createNodeCertificate } from '../../app/operator/keys/ring-certificates.ts';
+import { createCa, createNodeCertificate } from '../../app/operator/keys/ring-certificates.ts';
 import { createServiceCaller, type ServiceCaller } from '../../app/platform/service-call/caller.ts';
 import { ASSIGNMENT_COMMANDS, COMMANDS, NODE_COMMANDS } from '../../app/storage/commands/table.ts';
 import { createRemoteWriter } from '../../app/storage/remote/writer.ts';
@@ -20,7 +20,7 @@ let warnings: unknown[];
 
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'picl-idp-failover-'));
-  const ca = await createAuthority('test CA', Date.now());
+  const ca = await createCa('test CA', Date.now());
   const leaf = await createNodeCertificate(ca, { domainNames: ['service.test'] }, Date.now());
   tls = { cert: leaf.certificatePem, key: leaf.privateKeyPem };
   await writeFile(join(folder, 'ca.pem'), ca.certificatePem);

@@ -3,7 +3,7 @@
 import { expect, test } from '@jest/globals';
 import { createWorkQueue, QueueFull } from '../../app/platform/work-queue.ts';
 
-const waitingFor = () => new AbortController().signal;
+const newSignal = () => new AbortController().signal;
 
 /** Creates a job that runs until the test calls `end`. */
 function heldWork() {
@@ -26,7 +26,7 @@ test('jobs run in FIFO order', async () => {
     order.push(number);
     return number;
   };
-  expect(await Promise.all([1, 2, 3].map((number) => queue.run(numbered(number), waitingFor())))).toEqual([1, 2, 3]);
+  expect(await Promise.all([1, 2, 3].map((number) => queue.run(numbered(number), newSignal())))).toEqual([1, 2, 3]);
   expect(order).toEqual([1, 2, 3]);
 });
 
@@ -40,16 +40,16 @@ test('concurrency never exceeds runningMax', async () => {
     await new Promise((resolve) => setImmediate(resolve));
     running -= 1;
   };
-  await Promise.all(Array.from({ length: 10 }, () => queue.run(work, waitingFor())));
+  await Promise.all(Array.from({ length: 10 }, () => queue.run(work, newSignal())));
   expect(most).toBe(2);
 });
 
 test('a job is rejected immediately if the queue is full', async () => {
   const queue = makeQueue();
   const first = heldWork();
-  const running = queue.run(first.work, waitingFor());
-  const waiting = queue.run(async () => 'second', waitingFor());
-  await expect(queue.run(async () => 'third', waitingFor())).rejects.toThrow(QueueFull);
+  const running = queue.run(first.work, newSignal());
+  const waiting = queue.run(async () => 'second', newSignal());
+  await expect(queue.run(async () => 'third', newSignal())).rejects.toThrow(QueueFull);
   first.end();
   expect(await Promise.all([running, waiting])).toEqual(['done', 'second']);
 });
@@ -58,8 +58,8 @@ test('a job that times out in the queue is rejected and never runs', async () =>
   const queue = makeQueue({ waitMsMax: 10 });
   const first = heldWork();
   const late = heldWork();
-  const running = queue.run(first.work, waitingFor());
-  await expect(queue.run(late.work, waitingFor())).rejects.toThrow('waited 10 ms');
+  const running = queue.run(first.work, newSignal());
+  await expect(queue.run(late.work, newSignal())).rejects.toThrow('waited 10 ms');
   first.end();
   await running;
   expect(late.state.begun).toBe(false);
@@ -68,13 +68,13 @@ test('a job that times out in the queue is rejected and never runs', async () =>
 test('an aborted job never runs and frees its place in the queue', async () => {
   const queue = makeQueue();
   const first = heldWork();
-  const running = queue.run(first.work, waitingFor());
+  const running = queue.run(first.work, newSignal());
   const gone = new AbortController();
   const dropped = heldWork();
   const waiting = queue.run(dropped.work, gone.signal);
   gone.abort();
   await expect(waiting).rejects.toThrow('the job was aborted');
-  const next = queue.run(async () => 'next', waitingFor());
+  const next = queue.run(async () => 'next', newSignal());
   first.end();
   expect(await Promise.all([running, next])).toEqual(['done', 'next']);
   expect(dropped.state.begun).toBe(false);
@@ -85,8 +85,8 @@ test('a failed job releases its slot', async () => {
   const failing = async () => {
     throw new RangeError('broken');
   };
-  await expect(queue.run(failing, waitingFor())).rejects.toThrow('broken');
-  expect(await queue.run(async () => 'next', waitingFor())).toBe('next');
+  await expect(queue.run(failing, newSignal())).rejects.toThrow('broken');
+  expect(await queue.run(async () => 'next', newSignal())).toBe('next');
 });
 
 /** Queues one job per letter, for the client of that name, behind a running job. @returns the order of the jobs that ran, and the errors */

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
-import { CASES, endingOf, OPERATIONS } from '../../tools/prove/cases.ts';
+import { CASES, expectedResult, OPERATIONS } from '../../tools/prove/cases.ts';
 import { regionFailuresPage } from '../../tools/prove/cases-page.ts';
 import { ERRNOS, OPERATION_REQUESTS } from '../../tools/prove/services/operation-requests.ts';
 
@@ -10,7 +10,7 @@ const nameOf = ({ name }: { name: string }) => name;
 /** The cells of one operation, in the order of the cases. */
 const rowOf = (name: string) =>
   OPERATIONS.filter((operation) => operation.name === name).map((operation) =>
-    CASES.map((one) => endingOf(operation, one)).join(' '),
+    CASES.map((one) => expectedResult(operation, one)).join(' '),
   );
 
 describe('the failure matrix', () => {

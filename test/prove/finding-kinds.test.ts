@@ -1,17 +1,17 @@
 /** Tests which findings count as safety violations, and which only miss a performance threshold. */
 
 import { describe, expect, test } from '@jest/globals';
-import type { ProofEnvironment } from '../../tools/prove/environment/environment.ts';
-import type { Finding, FindingKind, ProofRow } from '../../tools/prove/proof-row.ts';
+import type { ScenarioEnvironment } from '../../tools/prove/environment/environment.ts';
+import type { Finding, FindingKind, Scenario } from '../../tools/prove/proof-row.ts';
 import { type Cell, cellFindings } from '../../tools/prove/rows/cells.ts';
 import { loadFindings } from '../../tools/prove/rows/load-findings.ts';
-import { proveRow } from '../../tools/prove/run-rows.ts';
-import type { Ending } from '../../tools/prove/services/client.ts';
+import { runScenario } from '../../tools/prove/run-rows.ts';
+import type { RequestOutcome } from '../../tools/prove/services/client.ts';
 
 const brokenKinds = (findings: readonly Finding[]) => findings.filter(({ holds }) => !holds).map(({ kind }) => kind);
 
 describe('the verdict of a scenario', () => {
-  const environment = { mend: async () => undefined } as unknown as ProofEnvironment;
+  const environment = { mend: async () => undefined } as unknown as ScenarioEnvironment;
   const broken = (kind: FindingKind): Finding => ({ kind, what: 'a condition', found: '1', holds: false });
 
   test.each([
@@ -22,8 +22,10 @@ describe('the verdict of a scenario', () => {
     ['its value exceeds a performance bar', [], 2, 'performance', { pass: false, isSafe: true }],
   ] as const)('when %s', async (_when, findings, value, barKind, verdict) => {
     const result = { tried: '', findings, value, unit: '', limit: 1, details: {} };
-    const row: ProofRow = { name: 'row', bar: 1, barKind, run: async () => result };
-    expect(await proveRow(row, { environment, seed: 1, scale: 1, progress: () => undefined })).toMatchObject(verdict);
+    const row: Scenario = { name: 'row', bar: 1, barKind, run: async () => result };
+    expect(await runScenario(row, { environment, seed: 1, scale: 1, progress: () => undefined })).toMatchObject(
+      verdict,
+    );
   });
 });
 
@@ -48,7 +50,7 @@ test.each<[string, Pick<Cell, 'wanted' | 'got'> & Partial<Cell>, FindingKind[]]>
   expect(brokenKinds(cellFindings([prompt, { ...prompt, ...cell }]))).toEqual(kinds);
 });
 
-test.each<[string, Ending[], FindingKind[]]>([
+test.each<[string, RequestOutcome[], FindingKind[]]>([
   ['one timeout', ['served', 'unreachable'], []],
   ['many timeouts', ['served', 'unavailable', 'unavailable', 'unreachable', 'unreachable'], ['performance']],
   ['one rejected request', ['served', 'refused'], ['safety']],

@@ -18,17 +18,17 @@ import type {
   TokenUse,
 } from '../../tools/prove/history/history.ts';
 import { FAULTS, type Fault } from './simulated/wire.ts';
-import { runOnSimulatedRing } from './simulated/workloads.ts';
+import { runOnSimulatedStore } from './simulated/workloads.ts';
 
 const SEEDS = [1, 2, 3, 4, 5, 6];
 const FAULT_SEEDS_MAX = 20;
 /** The simulation is slow when other tests load the host. */
-const TEST_MS_MAX = 120_000;
+const TEST_TIMEOUT_MS = 120_000;
 
 let histories: readonly History[] = [];
 beforeAll(async () => {
-  histories = await Promise.all(SEEDS.map((seed) => runOnSimulatedRing({ seed })));
-}, TEST_MS_MAX);
+  histories = await Promise.all(SEEDS.map((seed) => runOnSimulatedStore({ seed })));
+}, TEST_TIMEOUT_MS);
 
 test('histories from a correct store have no violations, even with unknown outcomes', () => {
   expect(histories.flatMap(checkHistory)).toEqual([]);
@@ -50,20 +50,20 @@ type Mutation = (history: History) => readonly Change[];
 
 const MUTATIONS: Readonly<Record<string, Mutation>> = {
   'an acknowledged account is gone': (history) =>
-    standing(history).map(({ email, uid }) => ({
-      operation: birthOf(history, uid),
+    survivingAccounts(history).map(({ email, uid }) => ({
+      operation: creationIdOf(history, uid),
       rule: 'lost-write',
-      changed: withEnds(history, email, () => ({ seen: undefined })),
+      changed: withFinalAccounts(history, email, () => ({ seen: undefined })),
     })),
   'an account is gone in one region': (history) =>
-    standing(history).map(({ email, uid, region }) => ({
-      operation: birthOf(history, uid),
+    survivingAccounts(history).map(({ email, uid, region }) => ({
+      operation: creationIdOf(history, uid),
       rule: 'regions-differ',
-      changed: withEnds(history, email, (end) => (end.region === region ? { seen: undefined } : {})),
+      changed: withFinalAccounts(history, email, (end) => (end.region === region ? { seen: undefined } : {})),
     })),
   'a rejected create is reported as successful': (history) =>
     refused(history, 'create')
-      .filter(({ email }) => endOf(history, email) !== undefined)
+      .filter(({ email }) => finalAccountOf(history, email) !== undefined)
       .map((one) => ({
         operation: one.id,
         rule: 'duplicate-claim',
@@ -77,7 +77,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
     })),
   'a verification is lost': (history) =>
     acknowledged(history, 'verify')
-      .filter(({ uid, email }) => endOf(history, email)?.uid === uid)
+      .filter(({ uid, email }) => finalAccountOf(history, email)?.uid === uid)
       .map(({ id, email }) => ({
         operation: id,
         rule: 'lost-write',
@@ -93,7 +93,7 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
         {
           operation: id,
           rule: 'lost-write',
-          changed: withEnds(history, email, () => ({ seen, opens: true, inDirectory: true })),
+          changed: withFinalAccounts(history, email, () => ({ seen, opens: true, inDirectory: true })),
         },
       ];
     }),
@@ -113,16 +113,16 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
       };
     }),
   'an account has no working password': (history) =>
-    standing(history).map(({ email, uid }) => ({
-      operation: birthOf(history, uid),
+    survivingAccounts(history).map(({ email, uid }) => ({
+      operation: creationIdOf(history, uid),
       rule: 'nobody-can-log-in',
-      changed: withEnds(history, email, () => ({ opens: false })),
+      changed: withFinalAccounts(history, email, () => ({ opens: false })),
     })),
   'an account is not found by its uid': (history) =>
-    standing(history).map(({ email, uid, region }) => ({
-      operation: birthOf(history, uid),
+    survivingAccounts(history).map(({ email, uid, region }) => ({
+      operation: creationIdOf(history, uid),
       rule: 'claim-without-directory',
-      changed: withEnds(history, email, (end) => ({ inDirectory: end.region !== region })),
+      changed: withFinalAccounts(history, email, (end) => ({ inDirectory: end.region !== region })),
     })),
   'an older generation is read after a newer one': (history) =>
     lastSets(history).map(({ set, before }) => {
@@ -148,19 +148,19 @@ const MUTATIONS: Readonly<Record<string, Mutation>> = {
     })),
   'a revoked session is accepted': (history) =>
     acknowledged(history, 'session-death')
-      .filter(({ storedId }) => isBorn(history, storedId))
+      .filter(({ storedId }) => wasCreated(history, storedId))
       .map(({ storedId, region }) => {
         const use = { ...afterAll(history, region), kind: 'session-use', storedId } satisfies SessionUse;
         return { operation: use.id, rule: 'dead-token-taken', changed: withMore(history, [use]) };
       }),
   'a valid token is missing': (history) =>
-    standingSessions(history).map(({ id, storedId }) => ({
+    survivingSessions(history).map(({ id, storedId }) => ({
       operation: id,
       rule: 'lost-write',
       changed: withToken(history, storedId, false),
     })),
   'a valid session is rejected': (history) =>
-    standingSessions(history).map(({ storedId, region }) => {
+    survivingSessions(history).map(({ storedId, region }) => {
       const use = {
         ...afterAll(history, region),
         kind: 'session-use',
@@ -222,12 +222,12 @@ describe('the checker detects a store with the bug', () => {
     '%s',
     async (fault) => {
       for (let seed = 1; seed <= FAULT_SEEDS_MAX; seed += 1) {
-        const objections = checkHistory(await runOnSimulatedRing({ seed, fault }));
-        if (objections.some(({ rule }) => rule === BREAKS[fault])) return;
+        const violations = checkHistory(await runOnSimulatedStore({ seed, fault }));
+        if (violations.some(({ rule }) => rule === BREAKS[fault])) return;
       }
       throw new Error(`none of ${FAULT_SEEDS_MAX} histories violates ${BREAKS[fault]}`);
     },
-    TEST_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 });
 
@@ -254,12 +254,12 @@ function refused<Kind extends 'create' | 'set-password'>(history: History, kind:
   );
 }
 
-function endOf({ final }: History, email: string): SeenAccount | undefined {
+function finalAccountOf({ final }: History, email: string): SeenAccount | undefined {
   return final.accounts.find((end) => end.email === email)?.seen;
 }
 
 /** Returns the acknowledged accounts in the final state that no operation may have removed. */
-function standing(history: History) {
+function survivingAccounts(history: History) {
   const mayBeOver = new Set(
     history.operations.flatMap((one) => {
       if (one.outcome !== 'ok' && one.outcome !== 'unknown') return [];
@@ -268,18 +268,18 @@ function standing(history: History) {
     }),
   );
   return acknowledged(history, 'create').filter(
-    ({ uid, email }) => endOf(history, email)?.uid === uid && !mayBeOver.has(uid),
+    ({ uid, email }) => finalAccountOf(history, email)?.uid === uid && !mayBeOver.has(uid),
   );
 }
 
-function birthOf(history: History, uid: string): string {
+function creationIdOf(history: History, uid: string): string {
   return ofKind(history, 'create').find((one) => one.uid === uid)?.id ?? '';
 }
 
 /** Returns the acknowledged password changes in the final state, each with the previous password. */
 function lastSets(history: History) {
   return acknowledged(history, 'set-password').flatMap((set) => {
-    const end = endOf(history, set.email);
+    const end = finalAccountOf(history, set.email);
     if (end?.uid !== set.uid || end.generation !== set.password.generation) return [];
     const makers = [...acknowledged(history, 'create'), ...acknowledged(history, 'set-password')];
     const before = makers.find(({ uid, password }) => uid === set.uid && password.generation === set.seenGeneration);
@@ -289,20 +289,22 @@ function lastSets(history: History) {
 
 function deadTokens(history: History) {
   const dead = [...acknowledged(history, 'session-death'), ...acknowledged(history, 'token-use')];
-  return dead.filter(({ storedId }) => isBorn(history, storedId));
+  return dead.filter(({ storedId }) => wasCreated(history, storedId));
 }
 
-function isBorn(history: History, storedId: string): boolean {
+function wasCreated(history: History, storedId: string): boolean {
   return [...acknowledged(history, 'session-birth'), ...acknowledged(history, 'token-birth')].some(
     (birth) => birth.storedId === storedId,
   );
 }
 
 /** Returns the valid sessions in the final state that no operation may have revoked. */
-function standingSessions(history: History) {
+function survivingSessions(history: History) {
   const mayBeOver = new Set(ofKind(history, 'session-death').map(({ storedId }) => storedId));
   const usable = new Set(history.final.tokens.flatMap(({ usable: stands, storedId }) => (stands ? [storedId] : [])));
-  const certain = new Map(standing(history).map(({ uid, email }) => [uid, endOf(history, email)?.generation]));
+  const certain = new Map(
+    survivingAccounts(history).map(({ uid, email }) => [uid, finalAccountOf(history, email)?.generation]),
+  );
   const unclear = new Set(
     ofKind(history, 'set-password').flatMap(({ outcome, uid }) => (outcome === 'unknown' ? [uid] : [])),
   );
@@ -330,13 +332,17 @@ function withFinal(history: History, changes: Partial<FinalState>): History {
   return { ...history, final: { ...history.final, ...changes } };
 }
 
-function withEnds(history: History, email: string, change: (end: FinalAccount) => Partial<FinalAccount>): History {
+function withFinalAccounts(
+  history: History,
+  email: string,
+  change: (end: FinalAccount) => Partial<FinalAccount>,
+): History {
   const accounts = history.final.accounts.map((end) => (end.email === email ? { ...end, ...change(end) } : end));
   return withFinal(history, { accounts });
 }
 
 function withSeen(history: History, email: string, changes: Partial<SeenAccount>): History {
-  return withEnds(history, email, ({ seen }) => (seen === undefined ? {} : { seen: { ...seen, ...changes } }));
+  return withFinalAccounts(history, email, ({ seen }) => (seen === undefined ? {} : { seen: { ...seen, ...changes } }));
 }
 
 function withToken(history: History, storedId: string, usable: boolean): History {

@@ -114,7 +114,7 @@ const taken = (id: string, invokedAt: number, storedId: string, changes: Partial
   ...changes,
 });
 
-interface Ends {
+interface FinalOptions {
   readonly seen?: SeenAccount;
   readonly west?: Partial<FinalAccount>;
   readonly both?: Partial<FinalAccount>;
@@ -123,11 +123,14 @@ interface Ends {
 }
 
 /** Builds a history with a final state for every email and token in both regions. */
-function history(operations: readonly Operation[], { seen, west = {}, both = {}, usable = [] }: Ends = {}): History {
+function history(
+  operations: readonly Operation[],
+  { seen, west = {}, both = {}, usable = [] }: FinalOptions = {},
+): History {
   const known = seen === undefined ? undefined : { ...seen };
   const end = { email: EMAIL, seen: known, inDirectory: true, opens: true, ...both };
   const storedIds = new Set(operations.flatMap((one) => ('storedId' in one ? [one.storedId] : [])));
-  const stands = (storedId: string, region: string) =>
+  const isValid = (storedId: string, region: string) =>
     usable.some(
       (one) => one === storedId || (typeof one === 'object' && one.storedId === storedId && one.region === region),
     );
@@ -142,7 +145,7 @@ function history(operations: readonly Operation[], { seen, west = {}, both = {},
           ]
         : [],
       tokens: [...storedIds].flatMap((storedId) =>
-        [EAST, WEST].map((region) => ({ region, storedId, usable: stands(storedId, region) })),
+        [EAST, WEST].map((region) => ({ region, storedId, usable: isValid(storedId, region) })),
       ),
     },
     lagMsMax: LAG_MS,
@@ -150,12 +153,12 @@ function history(operations: readonly Operation[], { seen, west = {}, both = {},
 }
 
 /** Maps each violated rule to the operations reported for it. */
-function broken(checked: History): Partial<Record<Rule, readonly string[]>> {
+function violationsOf(checked: History): Partial<Record<Rule, readonly string[]>> {
   const byRule = Map.groupBy(checkHistory(checked), ({ rule }) => rule);
   return Object.fromEntries(
-    [...byRule].map(([rule, objections]) => [
+    [...byRule].map(([rule, violations]) => [
       rule,
-      [...new Set(objections.flatMap(({ operations }) => operations))].sort(),
+      [...new Set(violations.flatMap(({ operations }) => operations))].sort(),
     ]),
   );
 }
@@ -164,37 +167,37 @@ const U1_VERIFIED = account('u1', { verified: true });
 
 describe('reports an account that', () => {
   test('was acknowledged but is missing', () => {
-    expect(broken(history([create('c1', 0, 'u1')]))).toEqual({ 'lost-write': ['c1'], 'no-order': ['c1'] });
+    expect(violationsOf(history([create('c1', 0, 'u1')]))).toEqual({ 'lost-write': ['c1'], 'no-order': ['c1'] });
   });
 
   test('is missing in one region', () => {
     const lost = history([create('c1', 0, 'u1')], { seen: account('u1'), west: { seen: undefined } });
-    expect(broken(lost)).toEqual({ 'lost-write': ['c1'], 'regions-differ': ['c1'] });
+    expect(violationsOf(lost)).toEqual({ 'lost-write': ['c1'], 'regions-differ': ['c1'] });
   });
 
   test('is missing after a create with unknown outcome and a successful verification', () => {
     const lost = history([create('c1', 0, 'u1', { outcome: 'unknown' }), verify('v1', 10, 'u1')]);
-    expect(broken(lost)).toEqual({ 'lost-write': ['v1'], 'no-order': ['c1', 'v1'] });
+    expect(violationsOf(lost)).toEqual({ 'lost-write': ['v1'], 'no-order': ['c1', 'v1'] });
   });
 
   test('shares its email with another account', () => {
     const twice = history([create('c1', 0, 'u1'), create('c2', 2, 'u2', { region: WEST })], { seen: account('u2') });
-    expect(broken(twice)).toEqual({ 'duplicate-claim': ['c1', 'c2'], 'no-order': ['c2'] });
+    expect(violationsOf(twice)).toEqual({ 'duplicate-claim': ['c1', 'c2'], 'no-order': ['c2'] });
   });
 
   test('reappears after deletion', () => {
     const back = history([create('c1', 0, 'u1'), remove('d1', 10, 'u1')], { seen: account('u1') });
-    expect(broken(back)).toEqual({ 'lost-write': ['d1'], 'no-order': ['c1', 'd1'] });
+    expect(violationsOf(back)).toEqual({ 'lost-write': ['d1'], 'no-order': ['c1', 'd1'] });
   });
 
   test('reappears after replacement', () => {
     const operations = [create('c1', 0, 'u1'), create('c2', 10, 'u2', { replacesUid: 'u1' })];
-    expect(broken(history(operations, { seen: account('u1') }))).toMatchObject({ 'lost-write': ['c2'] });
+    expect(violationsOf(history(operations, { seen: account('u1') }))).toMatchObject({ 'lost-write': ['c2'] });
   });
 
   test('was verified but replaced as unverified', () => {
     const operations = [create('c1', 0, 'u1'), verify('v1', 10, 'u1'), create('c2', 12, 'u2', { replacesUid: 'u1' })];
-    expect(broken(history(operations, { seen: account('u2') }))).toEqual({
+    expect(violationsOf(history(operations, { seen: account('u2') }))).toEqual({
       'replaced-and-verified': ['c2', 'v1'],
       'no-order': ['c2'],
     });
@@ -202,27 +205,27 @@ describe('reports an account that', () => {
 
   test('loses its verification', () => {
     const lost = history([create('c1', 0, 'u1'), verify('v1', 10, 'u1')], { seen: account('u1') });
-    expect(broken(lost)).toEqual({ 'lost-write': ['v1'], 'no-order': ['c1', 'v1'] });
+    expect(violationsOf(lost)).toEqual({ 'lost-write': ['v1'], 'no-order': ['c1', 'v1'] });
   });
 
   test('was never created', () => {
     const strange = history([create('c1', 0, 'u1', { outcome: 'unknown' })], { seen: account('u9') });
-    expect(broken(strange)).toEqual({ 'from-nobody': [], 'no-order': ['c1'] });
+    expect(violationsOf(strange)).toEqual({ 'from-nobody': [], 'no-order': ['c1'] });
   });
 
   test('exists although its create was rejected', () => {
     const operations = [create('c1', 0, 'u1', { outcome: 'unknown' }), create('c2', 2, 'u2', { outcome: 'refused' })];
-    expect(broken(history(operations, { seen: account('u2') }))).toMatchObject({ 'from-nobody': ['c2'] });
+    expect(violationsOf(history(operations, { seen: account('u2') }))).toMatchObject({ 'from-nobody': ['c2'] });
   });
 
   test('cannot be found by uid', () => {
     const lost = history([create('c1', 0, 'u1')], { seen: account('u1'), west: { inDirectory: false } });
-    expect(broken(lost)).toEqual({ 'claim-without-directory': ['c1'] });
+    expect(violationsOf(lost)).toEqual({ 'claim-without-directory': ['c1'] });
   });
 
   test('has no working password', () => {
     const shut = history([create('c1', 0, 'u1')], { seen: account('u1'), both: { opens: false } });
-    expect(broken(shut)).toEqual({ 'nobody-can-log-in': ['c1'] });
+    expect(violationsOf(shut)).toEqual({ 'nobody-can-log-in': ['c1'] });
   });
 
   test.each([
@@ -234,12 +237,12 @@ describe('reports an account that', () => {
       remove('d1', 10, 'u1'),
       read('r1', invokedAt, account('u1'), { region }),
     ];
-    expect(broken(history(operations))).toEqual({ 'ended-account-read': ['d1', 'r1'] });
+    expect(violationsOf(history(operations))).toEqual({ 'ended-account-read': ['d1', 'r1'] });
   });
 
   test('exists but is not found from the other region', () => {
     const missing = read('r1', 6, undefined, { region: WEST });
-    expect(broken(history([create('c1', 0, 'u1'), missing], { seen: account('u1') }))).toEqual({
+    expect(violationsOf(history([create('c1', 0, 'u1'), missing], { seen: account('u1') }))).toEqual({
       'standing-account-missing': ['c1', 'r1'],
     });
   });
@@ -250,19 +253,19 @@ describe('reports an account that', () => {
     remove('x', 10, 'u1', { outcome: 'refused' }),
     set('x', 10, { uid: 'u1', from: 1, to: 2 }, { outcome: 'refused' }),
   ])('has its $kind rejected without a cause', (refused) => {
-    const birth = refused.kind === 'create' ? [] : [create('c1', 0, 'u1')];
+    const creation = refused.kind === 'create' ? [] : [create('c1', 0, 'u1')];
     const ends = refused.kind === 'create' ? {} : { seen: account('u1') };
-    expect(broken(history([...birth, refused], ends))).toEqual({ 'refused-without-reason': ['x'] });
+    expect(violationsOf(history([...creation, refused], ends))).toEqual({ 'refused-without-reason': ['x'] });
   });
 });
 
 describe('reports a password that', () => {
-  const birth = create('c1', 0, 'u1');
+  const creation = create('c1', 0, 'u1');
   const second = account('u1', { generation: 2 });
 
   test('was acknowledged but is lost', () => {
-    const lost = history([birth, set('p1', 10, { uid: 'u1', from: 1, to: 2 })], { seen: account('u1') });
-    expect(broken(lost)).toEqual({ 'lost-write': ['p1'], 'no-order': ['c1', 'p1'] });
+    const lost = history([creation, set('p1', 10, { uid: 'u1', from: 1, to: 2 })], { seen: account('u1') });
+    expect(violationsOf(lost)).toEqual({ 'lost-write': ['p1'], 'no-order': ['c1', 'p1'] });
   });
 
   test('is set twice on the same generation', () => {
@@ -270,7 +273,7 @@ describe('reports a password that', () => {
       set('p1', 10, { uid: 'u1', from: 1, to: 2 }),
       set('p2', 11, { uid: 'u1', from: 1, to: 3 }, { region: WEST }),
     ];
-    expect(broken(history([birth, ...sets], { seen: account('u1', { generation: 3 }) }))).toEqual({
+    expect(violationsOf(history([creation, ...sets], { seen: account('u1', { generation: 3 }) }))).toEqual({
       'password-set-twice': ['p1', 'p2'],
       'no-order': ['p2'],
     });
@@ -278,147 +281,162 @@ describe('reports a password that', () => {
 
   test('mixes two changes in the final state', () => {
     const fields = { authSalt: 'salt 1', sealedSecrets: 'secrets 2' };
-    const mixed = history([birth, set('p1', 10, { uid: 'u1', from: 1, to: 2 })], { seen: { ...second, fields } });
-    expect(broken(mixed)).toEqual({ 'lost-write': ['p1'], 'mixed-password': ['c1', 'p1'] });
+    const mixed = history([creation, set('p1', 10, { uid: 'u1', from: 1, to: 2 })], { seen: { ...second, fields } });
+    expect(violationsOf(mixed)).toEqual({ 'lost-write': ['p1'], 'mixed-password': ['c1', 'p1'] });
   });
 
   test('mixes two changes in a read', () => {
     const fields = { authSalt: 'salt 2', sealedSecrets: 'secrets 1' };
-    const operations = [birth, set('p1', 10, { uid: 'u1', from: 1, to: 2 }), read('r1', 12, account('u1', { fields }))];
-    expect(broken(history(operations, { seen: second }))).toEqual({ 'mixed-password': ['c1', 'p1', 'r1'] });
+    const operations = [
+      creation,
+      set('p1', 10, { uid: 'u1', from: 1, to: 2 }),
+      read('r1', 12, account('u1', { fields })),
+    ];
+    expect(violationsOf(history(operations, { seen: second }))).toEqual({ 'mixed-password': ['c1', 'p1', 'r1'] });
   });
 
   test('is stored although its change was rejected', () => {
     const refused = set('p1', 10, { uid: 'u1', from: 1, to: 2 }, { outcome: 'refused' });
     const other = set('p2', 11, { uid: 'u1', from: 1, to: 3 }, { outcome: 'unknown' });
-    const strange = history([birth, refused, other], { seen: second });
-    expect(broken(strange)).toEqual({ 'from-nobody': ['p1'], 'no-order': ['c1', 'p2'] });
+    const strange = history([creation, refused, other], { seen: second });
+    expect(violationsOf(strange)).toEqual({ 'from-nobody': ['p1'], 'no-order': ['c1', 'p2'] });
   });
 
   test('has a lower generation in a later read', () => {
     const operations = [
-      birth,
+      creation,
       set('p1', 10, { uid: 'u1', from: 1, to: 2 }),
       read('r1', 20, second),
       read('r2', 30, account('u1')),
     ];
-    expect(broken(history(operations, { seen: second }))).toEqual({ 'generation-fell': ['r1', 'r2'] });
+    expect(violationsOf(history(operations, { seen: second }))).toEqual({ 'generation-fell': ['r1', 'r2'] });
   });
 
   test('has a lower generation in the final state than in a read', () => {
     const operations = [
-      birth,
+      creation,
       set('p1', 10, { uid: 'u1', from: 1, to: 2 }, { outcome: 'unknown' }),
       read('r1', 200, second, { region: WEST }),
     ];
-    expect(broken(history(operations, { seen: account('u1') }))).toEqual({
+    expect(violationsOf(history(operations, { seen: account('u1') }))).toEqual({
       'generation-fell': ['r1', 'the end in us-east-1', 'the end in us-west-2'],
     });
   });
 
   test('belongs to an account that is read as verified and then as unverified', () => {
-    const operations = [birth, verify('v1', 10, 'u1'), read('r1', 20, U1_VERIFIED), read('r2', 30, account('u1'))];
-    expect(broken(history(operations, { seen: U1_VERIFIED }))).toEqual({ 'verified-no-more': ['r1', 'r2'] });
+    const operations = [creation, verify('v1', 10, 'u1'), read('r1', 20, U1_VERIFIED), read('r2', 30, account('u1'))];
+    expect(violationsOf(history(operations, { seen: U1_VERIFIED }))).toEqual({ 'verified-no-more': ['r1', 'r2'] });
   });
 });
 
 describe('reports a session that', () => {
-  const birth = create('c1', 0, 'u1');
+  const creation = create('c1', 0, 'u1');
   const first = { seen: account('u1') };
 
   test('was acknowledged but is missing', () => {
-    const lost = history([birth, opened('b1', 10)], { ...first, usable: [{ storedId: 's1', region: EAST }] });
-    expect(broken(lost)).toEqual({ 'lost-write': ['b1'] });
+    const lost = history([creation, opened('b1', 10)], { ...first, usable: [{ storedId: 's1', region: EAST }] });
+    expect(violationsOf(lost)).toEqual({ 'lost-write': ['b1'] });
   });
 
   test('is still valid after revocation', () => {
-    const back = history([birth, opened('b1', 10), ended('e1', 20)], {
+    const back = history([creation, opened('b1', 10), ended('e1', 20)], {
       ...first,
       usable: [{ storedId: 's1', region: WEST }],
     });
-    expect(broken(back)).toEqual({ 'dead-token-alive': ['b1', 'e1'] });
+    expect(violationsOf(back)).toEqual({ 'dead-token-alive': ['b1', 'e1'] });
   });
 
   test('is still valid after a password change', () => {
-    const operations = [birth, opened('b1', 10), set('p1', 20, { uid: 'u1', from: 1, to: 2 })];
+    const operations = [creation, opened('b1', 10), set('p1', 20, { uid: 'u1', from: 1, to: 2 })];
     const back = history(operations, { seen: account('u1', { generation: 2 }), usable: ['s1'] });
-    expect(broken(back)).toEqual({ 'dead-token-alive': ['b1', 'p1'] });
+    expect(violationsOf(back)).toEqual({ 'dead-token-alive': ['b1', 'p1'] });
   });
 
   test('is still valid after account deletion', () => {
-    const back = history([birth, opened('b1', 10), remove('d1', 20, 'u1')], { usable: ['s1'] });
-    expect(broken(back)).toEqual({ 'dead-token-alive': ['b1', 'd1'] });
+    const back = history([creation, opened('b1', 10), remove('d1', 20, 'u1')], { usable: ['s1'] });
+    expect(violationsOf(back)).toEqual({ 'dead-token-alive': ['b1', 'd1'] });
   });
 
   test.each([
     { region: EAST, invokedAt: 26 },
     { region: WEST, invokedAt: 126 },
   ])('is accepted in $region at $invokedAt, after its revocation', ({ region, invokedAt }) => {
-    const operations = [birth, opened('b1', 10), ended('e1', 20), used('x1', invokedAt, { region })];
-    expect(broken(history(operations, first))).toEqual({ 'dead-token-taken': ['e1', 'x1'] });
+    const operations = [creation, opened('b1', 10), ended('e1', 20), used('x1', invokedAt, { region })];
+    expect(violationsOf(history(operations, first))).toEqual({ 'dead-token-taken': ['e1', 'x1'] });
   });
 
   test('is valid but rejected in the other region', () => {
-    const operations = [birth, opened('b1', 10), used('x1', 16, { region: WEST, outcome: 'refused' })];
-    expect(broken(history(operations, { ...first, usable: ['s1'] }))).toEqual({ 'valid-token-refused': ['b1', 'x1'] });
+    const operations = [creation, opened('b1', 10), used('x1', 16, { region: WEST, outcome: 'refused' })];
+    expect(violationsOf(history(operations, { ...first, usable: ['s1'] }))).toEqual({
+      'valid-token-refused': ['b1', 'x1'],
+    });
   });
 
   test('is accepted but was never created', () => {
-    expect(broken(history([birth, used('x1', 10)], first))).toEqual({ 'from-nobody': ['x1'] });
+    expect(violationsOf(history([creation, used('x1', 10)], first))).toEqual({ 'from-nobody': ['x1'] });
   });
 });
 
 describe('reports a one-time token that', () => {
-  const birth = create('c1', 0, 'u1');
+  const creation = create('c1', 0, 'u1');
   const first = { seen: account('u1') };
 
   test('is used twice in one region', () => {
-    const operations = [birth, token('b1', 10, 't1'), taken('x1', 20, 't1'), taken('x2', 22, 't1')];
-    expect(broken(history(operations, first))).toEqual({ 'token-used-twice': ['x1', 'x2'] });
+    const operations = [creation, token('b1', 10, 't1'), taken('x1', 20, 't1'), taken('x2', 22, 't1')];
+    expect(violationsOf(history(operations, first))).toEqual({ 'token-used-twice': ['x1', 'x2'] });
   });
 
   test('is reused in the other region after the replication lag', () => {
-    const operations = [birth, token('b1', 10, 't1'), taken('x1', 20, 't1'), taken('x2', 200, 't1', { region: WEST })];
-    expect(broken(history(operations, first))).toEqual({ 'dead-token-taken': ['x1', 'x2'] });
+    const operations = [
+      creation,
+      token('b1', 10, 't1'),
+      taken('x1', 20, 't1'),
+      taken('x2', 200, 't1', { region: WEST }),
+    ];
+    expect(violationsOf(history(operations, first))).toEqual({ 'dead-token-taken': ['x1', 'x2'] });
   });
 
   test('is still valid after use', () => {
-    const back = history([birth, token('b1', 10, 't1'), taken('x1', 20, 't1')], { ...first, usable: ['t1'] });
-    expect(broken(back)).toEqual({ 'dead-token-alive': ['b1', 'x1'] });
+    const back = history([creation, token('b1', 10, 't1'), taken('x1', 20, 't1')], { ...first, usable: ['t1'] });
+    expect(violationsOf(back)).toEqual({ 'dead-token-alive': ['b1', 'x1'] });
   });
 
   test('is still valid after replacement', () => {
-    const back = history([birth, token('b1', 10, 't1'), token('b2', 20, 't2')], { ...first, usable: ['t1', 't2'] });
-    expect(broken(back)).toEqual({ 'dead-token-alive': ['b1', 'b2'] });
+    const back = history([creation, token('b1', 10, 't1'), token('b2', 20, 't2')], { ...first, usable: ['t1', 't2'] });
+    expect(violationsOf(back)).toEqual({ 'dead-token-alive': ['b1', 'b2'] });
   });
 
   test('stays valid together with a concurrent token of its kind', () => {
-    const back = history([birth, token('b1', 10, 't1'), token('b2', 12, 't2')], { ...first, usable: ['t1', 't2'] });
-    expect(broken(back)).toEqual({ 'dead-token-alive': ['b1', 'b2'] });
+    const back = history([creation, token('b1', 10, 't1'), token('b2', 12, 't2')], { ...first, usable: ['t1', 't2'] });
+    expect(violationsOf(back)).toEqual({ 'dead-token-alive': ['b1', 'b2'] });
   });
 
   test('is used after replacement', () => {
-    const operations = [birth, token('b1', 10, 't1'), token('b2', 20, 't2'), taken('x1', 30, 't1')];
-    expect(broken(history(operations, { ...first, usable: ['t2'] }))).toEqual({ 'dead-token-taken': ['b2', 'x1'] });
+    const operations = [creation, token('b1', 10, 't1'), token('b2', 20, 't2'), taken('x1', 30, 't1')];
+    expect(violationsOf(history(operations, { ...first, usable: ['t2'] }))).toEqual({
+      'dead-token-taken': ['b2', 'x1'],
+    });
   });
 
   test('is valid but rejected', () => {
-    const operations = [birth, token('b1', 10, 't1'), taken('x1', 20, 't1', { outcome: 'refused' })];
-    expect(broken(history(operations, { ...first, usable: ['t1'] }))).toEqual({ 'valid-token-refused': ['b1', 'x1'] });
+    const operations = [creation, token('b1', 10, 't1'), taken('x1', 20, 't1', { outcome: 'refused' })];
+    expect(violationsOf(history(operations, { ...first, usable: ['t1'] }))).toEqual({
+      'valid-token-refused': ['b1', 'x1'],
+    });
   });
 
   test('is unused but missing', () => {
-    expect(broken(history([birth, token('b1', 10, 't1')], first))).toEqual({ 'lost-write': ['b1'] });
+    expect(violationsOf(history([creation, token('b1', 10, 't1')], first))).toEqual({ 'lost-write': ['b1'] });
   });
 });
 
 describe('reports no violation', () => {
-  const birth = create('c1', 0, 'u1');
+  const creation = create('c1', 0, 'u1');
   const second = account('u1', { generation: 2 });
   const u2 = account('u2');
 
   test.each<[string, History]>([
-    ['an existing account', history([birth], { seen: account('u1') })],
+    ['an existing account', history([creation], { seen: account('u1') })],
     ['a timed-out create that was not applied', history([create('c1', 0, 'u1', { outcome: 'unknown' })])],
     [
       'a timed-out create that was applied',
@@ -432,27 +450,30 @@ describe('reports no violation', () => {
     ],
     [
       'an account that may have been replaced',
-      history([birth, create('c2', 10, 'u2', { replacesUid: 'u1', outcome: 'unknown' })], { seen: u2 }),
+      history([creation, create('c2', 10, 'u2', { replacesUid: 'u1', outcome: 'unknown' })], { seen: u2 }),
     ],
     [
       'a verified account that was deleted before another took its place',
-      history([birth, verify('v1', 10, 'u1'), remove('d1', 20, 'u1'), create('c2', 30, 'u2', { replacesUid: 'u1' })], {
-        seen: u2,
-      }),
+      history(
+        [creation, verify('v1', 10, 'u1'), remove('d1', 20, 'u1'), create('c2', 30, 'u2', { replacesUid: 'u1' })],
+        {
+          seen: u2,
+        },
+      ),
     ],
     [
       'a creation that lost a race',
-      history([birth, create('c2', 2, 'u2', { outcome: 'refused' })], { seen: account('u1') }),
+      history([creation, create('c2', 2, 'u2', { outcome: 'refused' })], { seen: account('u1') }),
     ],
     [
       'a timed-out password change that was applied',
-      history([birth, set('p1', 10, { uid: 'u1', from: 1, to: 2 }, { outcome: 'unknown' })], { seen: second }),
+      history([creation, set('p1', 10, { uid: 'u1', from: 1, to: 2 }, { outcome: 'unknown' })], { seen: second }),
     ],
     [
       'a password change that conflicts with a timed-out one',
       history(
         [
-          birth,
+          creation,
           set('p1', 10, { uid: 'u1', from: 1, to: 2 }, { outcome: 'unknown' }),
           set('p2', 20, { uid: 'u1', from: 1, to: 3 }, { outcome: 'refused' }),
         ],
@@ -463,7 +484,7 @@ describe('reports no violation', () => {
       'stale reads in the other region',
       history(
         [
-          birth,
+          creation,
           set('p1', 10, { uid: 'u1', from: 1, to: 2 }),
           read('r1', 20, second),
           read('r2', 30, account('u1'), { region: WEST }),
@@ -477,7 +498,7 @@ describe('reports no violation', () => {
       'a confirmed read that was ahead of its region',
       history(
         [
-          birth,
+          creation,
           set('p1', 6, { uid: 'u1', from: 1, to: 2 }),
           read('r1', 12, second, { region: WEST }),
           read('r2', 30, account('u1'), { region: WEST }),
@@ -487,44 +508,44 @@ describe('reports no violation', () => {
     ],
     [
       'an account that is read before its deletion has replicated',
-      history([birth, remove('d1', 10, 'u1'), read('r1', 30, account('u1'), { region: WEST })]),
+      history([creation, remove('d1', 10, 'u1'), read('r1', 30, account('u1'), { region: WEST })]),
     ],
     [
       'an account that is missing during its deletion',
-      history([birth, remove('d1', 10, 'u1', { outcome: 'unknown' }), read('r1', 12, undefined, { region: WEST })]),
+      history([creation, remove('d1', 10, 'u1', { outcome: 'unknown' }), read('r1', 12, undefined, { region: WEST })]),
     ],
     [
       'a timed-out revocation that was not applied',
-      history([birth, opened('b1', 10), ended('e1', 20, { outcome: 'unknown' })], {
+      history([creation, opened('b1', 10), ended('e1', 20, { outcome: 'unknown' })], {
         seen: account('u1'),
         usable: ['s1'],
       }),
     ],
     [
       'a timed-out revocation that was applied',
-      history([birth, opened('b1', 10), ended('e1', 20, { outcome: 'unknown' })], { seen: account('u1') }),
+      history([creation, opened('b1', 10), ended('e1', 20, { outcome: 'unknown' })], { seen: account('u1') }),
     ],
     [
       'a revoked session that is accepted within the replication lag',
-      history([birth, opened('b1', 10), ended('e1', 20), used('x1', 40, { region: WEST })], { seen: account('u1') }),
+      history([creation, opened('b1', 10), ended('e1', 20), used('x1', 40, { region: WEST })], { seen: account('u1') }),
     ],
     [
       'a rejection that is concurrent with the revocation',
-      history([birth, opened('b1', 10), ended('e1', 20), used('x1', 21, { outcome: 'refused' })], {
+      history([creation, opened('b1', 10), ended('e1', 20), used('x1', 21, { outcome: 'refused' })], {
         seen: account('u1'),
       }),
     ],
     [
       'a token that is used once per region within the replication lag',
-      history([birth, token('b1', 10, 't1'), taken('x1', 20, 't1'), taken('x2', 22, 't1', { region: WEST })], {
+      history([creation, token('b1', 10, 't1'), taken('x1', 20, 't1'), taken('x2', 22, 't1', { region: WEST })], {
         seen: account('u1'),
       }),
     ],
     [
       'either of two concurrent tokens surviving',
-      history([birth, token('b1', 10, 't1'), token('b2', 12, 't2')], { seen: account('u1'), usable: ['t1'] }),
+      history([creation, token('b1', 10, 't1'), token('b2', 12, 't2')], { seen: account('u1'), usable: ['t1'] }),
     ],
-    ['an expired token', history([birth, token('b1', 10, 't1', { expiresAt: 500 })], { seen: account('u1') })],
+    ['an expired token', history([creation, token('b1', 10, 't1', { expiresAt: 500 })], { seen: account('u1') })],
     [
       'a session of an account that is older than the history',
       history([opened('b1', 10), used('x1', 20, { region: WEST })], { usable: ['s1'] }),

@@ -1,6 +1,6 @@
 /** Runs the race scenarios of `npm run prove` at a small scale. */
 
-import { ROWS } from '../../tools/prove/rows/all.ts';
-import { describeRows, RACE_ROWS } from './row-cases.ts';
+import { SCENARIOS } from '../../tools/prove/rows/all.ts';
+import { describeScenarios, RACE_SCENARIOS } from './row-cases.ts';
 
-describeRows([ROWS.filter(({ name }) => RACE_ROWS.includes(name))]);
+describeScenarios([SCENARIOS.filter(({ name }) => RACE_SCENARIOS.includes(name))]);

@@ -21,7 +21,7 @@ export function changedEnvironments(changes: Changes): Changed {
 }
 
 /** Returns the validation errors that the changes cause. */
-export function faultsAfter(changes: Changes): readonly string[] {
+export function errorsAfter(changes: Changes): readonly string[] {
   const { environments, recorded, releases } = changedEnvironments(changes);
   return environmentFaults(environments, recorded, releases);
 }

@@ -10,7 +10,7 @@ import {
   readEnvironments,
 } from '../../regions/environments.ts';
 import { FIXTURES, fixtureEnvironments } from '../fixtures/environments.ts';
-import { changedEnvironments, faultsAfter, leafPaths } from './changed-environments.ts';
+import { changedEnvironments, errorsAfter, leafPaths } from './changed-environments.ts';
 
 test('the environments in regions/ satisfy every rule', () => expect(loadEnvironments).not.toThrow());
 
@@ -18,7 +18,7 @@ test('loadBakeLocations covers the environments in regions/', () =>
   expect(loadBakeLocations()).toEqual(bakeLocations(loadEnvironments().environments)));
 
 describe('the fixture environments', () => {
-  test('satisfy every rule', () => expect(faultsAfter({})).toEqual([]));
+  test('satisfy every rule', () => expect(errorsAfter({})).toEqual([]));
 
   test('bake both images in serving regions, and only the Cassandra image for the witness', () => {
     expect(bakeLocations(fixtureEnvironments().environments)).toEqual([
@@ -30,7 +30,7 @@ describe('the fixture environments', () => {
 
   test("let loadtest take prod's sizes, and keep its generators and its one NAT gateway", () => {
     const twoRegions = { ...FIXTURES.loadtest.shape.twoRegions, ...sizesOf(FIXTURES.prod.shape.twoRegions) };
-    expect(faultsAfter({ 'loadtest.shape': { twoRegions } })).toEqual([]);
+    expect(errorsAfter({ 'loadtest.shape': { twoRegions } })).toEqual([]);
     expect(twoRegions).toMatchObject({
       clusters: { webhead: { instanceType: 'c7g.large', machinesMin: 3 } },
       ring: { instanceType: 'm7g.xlarge', volumeGiB: 200 },
@@ -49,7 +49,7 @@ describe('the fixture environments', () => {
 
 describe('validation errors', () => {
   test('schema and rule errors from all environments and recorded images are reported together', () => {
-    const faults = faultsAfter({
+    const faults = errorsAfter({
       'dev.account': '12',
       'loadtest.lifetime': undefined,
       'loadtest.shape.twoRegions.ring.volumeGiB': 5,
@@ -160,7 +160,7 @@ describe('validation errors', () => {
         'recorded-images.ring[0].amis.us-east-1: got "ami-latest", must be an image id, for example ami-0123456789abcdef0',
     },
   ])('the schema reports: $fault', ({ changes, fault }) => {
-    expect(faultsAfter(changes)[0]).toBe(fault);
+    expect(errorsAfter(changes)[0]).toBe(fault);
   });
 
   test('readEnvironments throws one error that lists them all', () => {
@@ -178,13 +178,13 @@ describe('validation errors', () => {
   });
 
   test('a separate list of seeds is rejected as an unknown field', () => {
-    expect(faultsAfter({ 'prod.regions[0].seeds': ['ring-9'] })).toEqual([
+    expect(errorsAfter({ 'prod.regions[0].seeds': ['ring-9'] })).toEqual([
       'prod.regions[0].seeds: got ["ring-9"], is not a known field',
     ]);
   });
 
   test('an unknown field does not hide other errors', () => {
-    expect(faultsAfter({ 'dev.budget': 30, 'dev.accountsName': 'accounts.example.org' })).toEqual([
+    expect(errorsAfter({ 'dev.budget': 30, 'dev.accountsName': 'accounts.example.org' })).toEqual([
       'dev.budget: got 30, is not a known field',
       'dev.accountsName: got "accounts.example.org", public service names must be in the public hosted zone (dev.idp.example.org)',
     ]);
@@ -192,7 +192,7 @@ describe('validation errors', () => {
 
   test('a long value is truncated to 120 characters', () => {
     const value = 'x'.repeat(1000);
-    expect(faultsAfter({ 'dev.account': value })).toEqual([
+    expect(errorsAfter({ 'dev.account': value })).toEqual([
       `dev.account: got "${'x'.repeat(119)}..., must be twelve digits`,
     ]);
   });
@@ -210,7 +210,7 @@ describe('validation errors', () => {
     );
     fc.assert(
       fc.property(fc.constantFrom(...leafPaths()), odd, (path, value) => {
-        for (const fault of faultsAfter({ [path]: value }))
+        for (const fault of errorsAfter({ [path]: value }))
           expect(fault).toMatch(/^[\w-]*(\[\d+\])?(\.[\w-]+(\[\d+\])*)*: (got .*|is missing), .+$/s);
       }),
       { numRuns: 40, seed: 4 },

@@ -4,7 +4,7 @@ import { expect, test } from '@jest/globals';
 import { REGIONS } from '../../regions/aws-facts.ts';
 import { RULE_IDS } from '../../regions/rules.ts';
 import recordedImages from '../fixtures/regions/recorded-images.json' with { type: 'json' };
-import { type Changes, faultsAfter } from './changed-environments.ts';
+import { type Changes, errorsAfter } from './changed-environments.ts';
 
 interface Example {
   /** The id of the rule. */
@@ -606,7 +606,7 @@ const EXAMPLES: readonly Example[] = [
 ];
 
 test.each(EXAMPLES)('$broken is violated by $changes', ({ changes, faults }) => {
-  expect(faultsAfter(changes)).toEqual(faults);
+  expect(errorsAfter(changes)).toEqual(faults);
 });
 
 test('every rule has an example, and every example a rule', () => {

@@ -7,21 +7,21 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import type { Ended } from '../../tools/rehearse/world.ts';
-import { installAwsCommand } from '../support/aws-shell.ts';
-import { runInRoom } from './support/run-in-room.ts';
+import type { CommandResult } from '../../tools/rehearse/world.ts';
+import { installAwsCli } from '../support/aws-shell.ts';
+import { runInSandbox } from './support/run-in-room.ts';
 
-const ROOM_MS_MAX = 150_000;
-const INSTALL_MS_MAX = 150_000;
+const SANDBOX_TIMEOUT_MS = 150_000;
+const INSTALL_TIMEOUT_MS = 150_000;
 
 let folder: string;
-let found: { service: Ended; calls: readonly string[]; shell: Ended; forwarded: readonly string[] };
+let found: { service: CommandResult; calls: readonly string[]; shell: CommandResult; forwarded: readonly string[] };
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'picl-idp-room-'));
-  const program = ['test/rehearse/support/aws-room.ts', await installAwsCommand()] as const;
-  found = (await runInRoom(program, { folder, msMax: ROOM_MS_MAX })) as typeof found;
-}, ROOM_MS_MAX + INSTALL_MS_MAX);
+  const program = ['test/rehearse/support/aws-room.ts', await installAwsCli()] as const;
+  found = (await runInSandbox(program, { folder, msMax: SANDBOX_TIMEOUT_MS })) as typeof found;
+}, SANDBOX_TIMEOUT_MS + INSTALL_TIMEOUT_MS);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 test('an unconfigured SDK gets role credentials from instance metadata and reads a secret from the default endpoint', () => {

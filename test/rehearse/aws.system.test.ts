@@ -29,13 +29,13 @@ import { ReceiveMessageCommand, SQSClient } from '@aws-sdk/client-sqs';
 import { GetCommandInvocationCommand, SendCommandCommand, SSMClient, StartSessionCommand } from '@aws-sdk/client-ssm';
 import { afterAll, beforeAll, beforeEach, describe, expect, jest, test } from '@jest/globals';
 import { physicalIds } from '../../operator/deployed-stack.ts';
-import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../tools/moto/moto.ts';
-import { frontParts } from '../../tools/rehearse/aws/aws.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
+import { createApiProxyDeps } from '../../tools/rehearse/aws/aws.ts';
 import { type CallLog, createCallLog } from '../../tools/rehearse/aws/call-log.ts';
 import { credentialsOf } from '../../tools/rehearse/aws/credentials.ts';
 import type { DeployedStack } from '../../tools/rehearse/aws/deployment.ts';
-import { createFront } from '../../tools/rehearse/aws/front.ts';
-import type { Ended, TargetHealth } from '../../tools/rehearse/world.ts';
+import { createApiProxy } from '../../tools/rehearse/aws/front.ts';
+import type { CommandResult, TargetHealth } from '../../tools/rehearse/world.ts';
 import { ACCOUNT, MACHINE, machinesWith, NETWORK, REGION, ROLE, registryWith } from './support/aws-world.ts';
 
 const STACK = `loadtest-${REGION}-data`;
@@ -46,7 +46,7 @@ let server: Server;
 let endpoint: string;
 let log: CallLog;
 /** The result of every command on the fake instance, except the agent's connectivity check. */
-let ended: Ended;
+let commandResult: CommandResult;
 const health: TargetHealth[] = [];
 const stack: DeployedStack = {
   name: STACK,
@@ -62,7 +62,9 @@ beforeAll(async () => {
   moto = await startMoto({ accountId: ACCOUNT });
   const registry = registryWith({ ...NETWORK, ...ROLE });
   const machines = machinesWith(async (_, command) =>
-    command.includes('/dev/tcp/') ? { code: 0, stdout: '', stderr: '' } : { ...ended, stdout: ended.stdout + command },
+    command.includes('/dev/tcp/')
+      ? { code: 0, stdout: '', stderr: '' }
+      : { ...commandResult, stdout: commandResult.stdout + command },
   );
   log = createCallLog();
   const deployment = {
@@ -81,20 +83,20 @@ beforeAll(async () => {
   };
   const balancers = { health: () => health };
   const parts = { machines, balancers, deployment, say: () => undefined };
-  server = createFront(frontParts(world, parts, log));
+  server = createApiProxy(createApiProxyDeps(world, parts, log));
   await once(server.listen(0, '127.0.0.1'), 'listening');
   endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-}, MOTO_START_MS_MAX);
+}, MOTO_START_TIMEOUT_MS);
 afterAll(async () => {
   server?.close().closeAllConnections();
   await moto?.stop();
 });
 beforeEach(() => {
-  ended = { code: 0, stdout: '', stderr: '' };
+  commandResult = { code: 0, stdout: '', stderr: '' };
 });
 
 const asOperator = () => ({ region: REGION, endpoint, credentials: OPERATOR });
-function asMachine() {
+function asInstance() {
   const {
     AccessKeyId: accessKeyId,
     SecretAccessKey: secretAccessKey,
@@ -109,7 +111,7 @@ describe('an instance', () => {
     for (const name of ['own', 'other']) {
       await operator.send(new CreateSecretCommand({ Name: `picl-idp/loadtest/${name}`, SecretString: name }));
     }
-    const client = new SecretsManagerClient(asMachine());
+    const client = new SecretsManagerClient(asInstance());
     const read = (name: string) => client.send(new GetSecretValueCommand({ SecretId: `picl-idp/loadtest/${name}` }));
     expect((await read('own')).SecretString).toBe('own');
     await expect(read('other')).rejects.toMatchObject({
@@ -126,9 +128,9 @@ describe('an instance', () => {
     const publish = new PublishBatchCommand({ TopicArn: 'arn:x', PublishBatchRequestEntries: [] });
     const receive = new ReceiveMessageCommand({ QueueUrl: `https://sqs/${ACCOUNT}/events` });
     const denied = [
-      new EC2Client(asMachine()).send(attach),
-      new SNSClient(asMachine()).send(publish),
-      new SQSClient(asMachine()).send(receive),
+      new EC2Client(asInstance()).send(attach),
+      new SNSClient(asInstance()).send(publish),
+      new SQSClient(asInstance()).send(receive),
     ];
     const errors = await Promise.all(denied.map((one) => one.then(String, (error: Error) => error.name)));
     expect(errors).toEqual(['UnauthorizedOperation', 'AuthorizationErrorException', 'AccessDeniedException']);
@@ -159,7 +161,7 @@ describe('SSM Run Command', () => {
       ResponseCode: 0,
       StandardOutputContent: 'status',
     });
-    ended = { code: 3, stdout: '', stderr: 'no ring' };
+    commandResult = { code: 3, stdout: '', stderr: 'no ring' };
     expect(await outcome('status')).toMatchObject({
       Status: 'Failed',
       ResponseCode: 3,
@@ -179,8 +181,8 @@ describe('SSM Run Command', () => {
 test('StartSession connects to the target instance and rejects an unknown one', async () => {
   const session = await new SSMClient(asOperator()).send(new StartSessionCommand({ Target: MACHINE.instanceId }));
   expect(session.StreamUrl).toBe('rehearsal:ring-1');
-  const nobody = new SSMClient(asOperator()).send(new StartSessionCommand({ Target: 'i-2' }));
-  await expect(nobody).rejects.toMatchObject({ name: 'TargetNotConnected' });
+  const unknownTarget = new SSMClient(asOperator()).send(new StartSessionCommand({ Target: 'i-2' }));
+  await expect(unknownTarget).rejects.toMatchObject({ name: 'TargetNotConnected' });
 });
 
 describe('CloudFormation', () => {
@@ -226,17 +228,17 @@ test('DescribeTargetHealth reports the results of the load balancer health check
   health.push({ targetGroupArn, targetId: 'i-1', port: 8000, state: 'unhealthy' });
   health.push({ targetGroupArn, targetId: 'i-2', port: 8000, state: 'healthy' });
   const authorization = `AWS4-HMAC-SHA256 Credential=operator/20261222/${REGION}/elasticloadbalancing/aws4_request`;
-  const asked = async (parameters: Readonly<Record<string, string>>) => {
+  const describeHealth = async (parameters: Readonly<Record<string, string>>) => {
     const body = new URLSearchParams({ Action: 'DescribeTargetHealth', TargetGroupArn: targetGroupArn, ...parameters });
-    const answer = await (await fetch(endpoint, { method: 'POST', headers: { authorization }, body })).text();
-    return [...answer.matchAll(/<Id>(.+?)<\/Id>.+?<State>(.+?)<\/State>/g)].map(([, id, state]) => `${id} ${state}`);
+    const response = await (await fetch(endpoint, { method: 'POST', headers: { authorization }, body })).text();
+    return [...response.matchAll(/<Id>(.+?)<\/Id>.+?<State>(.+?)<\/State>/g)].map(([, id, state]) => `${id} ${state}`);
   };
-  expect(await asked({})).toEqual(['i-1 unhealthy', 'i-2 healthy']);
-  expect(await asked({ 'Targets.member.1.Id': 'i-2' })).toEqual(['i-2 healthy']);
+  expect(await describeHealth({})).toEqual(['i-1 unhealthy', 'i-2 healthy']);
+  expect(await describeHealth({ 'Targets.member.1.Id': 'i-2' })).toEqual(['i-2 healthy']);
 });
 
 test('GetConsoleOutput returns the boot log', async () => {
-  ended = { code: 0, stdout: 'Started. ', stderr: '' };
+  commandResult = { code: 0, stdout: 'Started. ', stderr: '' };
   const get = new GetConsoleOutputCommand({ InstanceId: MACHINE.instanceId });
   const { Output: output = '' } = await new EC2Client(asOperator()).send(get);
   expect(Buffer.from(output, 'base64').toString()).toMatch(/^Started\. journalctl --boot/);

@@ -1,14 +1,14 @@
 /** Tests how load balancers are read from templates and translated to HAProxy configuration. */
 
 import { expect, test } from '@jest/globals';
-import { configurationOf, type Files } from '../../tools/rehearse/balancers/configuration.ts';
-import { type Balancer, readBalancers } from '../../tools/rehearse/balancers/declared.ts';
-import { EAST, edgeWorld } from './support/edge-world.ts';
+import { type Files, renderHaproxyConfig } from '../../tools/rehearse/balancers/configuration.ts';
+import { type LoadBalancer, readLoadBalancers } from '../../tools/rehearse/balancers/declared.ts';
+import { EAST, edgeRegistry } from './support/edge-world.ts';
 
 const FILES: Files = { control: '/c', state: '/s', unreached: '/u', certificate: (port) => `/${port}.pem` };
 
 test('a load balancer gets an unreserved address in each of its subnets', () => {
-  const [east] = readBalancers(edgeWorld());
+  const [east] = readLoadBalancers(edgeRegistry());
   expect(east?.name).toBe('web-balancer.us-east-1');
   expect(east?.links).toEqual([
     expect.objectContaining({ subnetId: 'subnet-1', isPublic: true, securityGroupIds: ['sg-web'] }),
@@ -26,8 +26,8 @@ test('adding a load balancer does not change the addresses of an existing one', 
     Type: 'application',
     Subnets: ['subnet-1', 'subnet-2'],
   };
-  const [before] = readBalancers(edgeWorld());
-  const [after, added] = readBalancers(edgeWorld({ OtherBalancer01234567: other }));
+  const [before] = readLoadBalancers(edgeRegistry());
+  const [after, added] = readLoadBalancers(edgeRegistry({ OtherBalancer01234567: other }));
   expect(after?.links).toEqual(before?.links);
   expect(added?.links[0]?.address).not.toBe(before?.links[0]?.address);
 });
@@ -38,7 +38,7 @@ test('an NLB uses the fixed addresses from its template', () => {
     Type: 'network',
     SubnetMappings: [{ SubnetId: 'subnet-1', PrivateIPv4Address: '10.40.0.130' }],
   };
-  const [, found] = readBalancers(edgeWorld({ RingBalancer01234567: ring }));
+  const [, found] = readLoadBalancers(edgeRegistry({ RingBalancer01234567: ring }));
   expect(found).toMatchObject({ kind: 'network', links: [{ address: '10.40.0.130', isPublic: false }] });
 });
 
@@ -48,20 +48,20 @@ test('rejects an unsupported rule condition by name', () => {
     ListenerArn: 'us-east-1:listener/443',
     Conditions: [{ Field: 'host-header' }],
   };
-  expect(() => readBalancers(edgeWorld({ 'rule/2': rule }))).toThrow(
+  expect(() => readLoadBalancers(edgeRegistry({ 'rule/2': rule }))).toThrow(
     'condition of a listener rule: got "host-header", allowed: path-pattern',
   );
 });
 
 test('does not retry a failed request on another target', () => {
   expect(linesOf('defaults')).toContain('retries 0');
-  expect(configurationOf(web(), FILES, { checksAsDeclared: true })).not.toMatch(/redispatch|retry-on/);
+  expect(renderHaproxyConfig(web(), FILES, { checksAsDeclared: true })).not.toMatch(/redispatch|retry-on/);
 });
 
 test('health checks use the declared interval, or a shortened one of at least 5 s', () => {
   const targets = new Map([['web', [{ address: '10.40.8.4', port: 8443 }]]]);
   const server = (checksAsDeclared: boolean) =>
-    /server 10\.40\.8\.4:8443 .* check .*/.exec(configurationOf(web(), FILES, { checksAsDeclared }, targets))?.[0];
+    /server 10\.40\.8\.4:8443 .* check .*/.exec(renderHaproxyConfig(web(), FILES, { checksAsDeclared }, targets))?.[0];
   expect(server(true)).toContain('check inter 10000 rise 2 fall 3');
   expect(server(false)).toContain('check inter 5000 rise 2 fall 3');
 });
@@ -78,14 +78,14 @@ test('each rule routes to its target group, and fails open if no target is healt
   ]);
 });
 
-function web(): Balancer {
-  const [balancer] = readBalancers(edgeWorld());
+function web(): LoadBalancer {
+  const [balancer] = readLoadBalancers(edgeRegistry());
   if (balancer === undefined) throw new RangeError('the fixture has no load balancer');
   return balancer;
 }
 
 function linesOf(section: string): readonly string[] {
-  const text = configurationOf(web(), FILES, { checksAsDeclared: true });
+  const text = renderHaproxyConfig(web(), FILES, { checksAsDeclared: true });
   const found = text.split('\n\n').find((one) => one.startsWith(`${section}\n`));
   return found?.split('\n').map((line) => line.trim()) ?? [];
 }

@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { stacksOf } from '../../operator/assembly.ts';
-import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../tools/moto/moto.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
 import { readInstances } from '../../tools/rehearse/machines/instances.ts';
 import { createStacks, type RehearsedStacks } from '../../tools/rehearse/stacks.ts';
 import { createDeployment, type Deployment } from '../../tools/trial/deploy.ts';
@@ -12,7 +12,7 @@ import { sharedStacks } from '../topology/support/assembly.ts';
 import { replayNight } from './support/night.ts';
 
 /** The deployment takes about 20 s on an idle host. */
-const DEPLOY_MS_MAX = 400_000;
+const DEPLOY_TIMEOUT_MS = 400_000;
 const LOADTEST = fixtureEnvironment('loadtest');
 const REGIONS = LOADTEST.regions.map(({ name }) => name);
 
@@ -27,10 +27,11 @@ beforeAll(async () => {
   deployment = createDeployment(moto);
   stacks = createStacks(deployment, async () => undefined);
   await stacks.deploy(wanted, () => undefined);
-}, MOTO_START_MS_MAX + DEPLOY_MS_MAX);
+}, MOTO_START_TIMEOUT_MS + DEPLOY_TIMEOUT_MS);
 afterAll(() => moto?.stop());
 
-const standing = () => stacks.stacks.filter(({ status }) => status !== 'DELETE_COMPLETE').map(({ name }) => name);
+const remainingStacks = () =>
+  stacks.stacks.filter(({ status }) => status !== 'DELETE_COMPLETE').map(({ name }) => name);
 
 test('deleting the network stack first fails and names the stacks that import from it', async () => {
   const network = stacks.stacks.find(({ name }) => name === 'loadtest-us-east-1-network');
@@ -42,7 +43,7 @@ test(
   'each stack is deleted on its first attempt, and no instance or volume remains',
   async () => {
     const night = await replayNight(deployment.registry, stacks);
-    expect(standing()).toEqual([]);
+    expect(remainingStacks()).toEqual([]);
     expect(night.filter(({ isGone }) => !isGone)).toEqual([]);
     expect(night.map(({ minute }) => minute).at(-1)).toBeLessThan(20);
     expect(deployment.registry.resources).toEqual([]);
@@ -51,7 +52,7 @@ test(
       expect(await volumesIn(region)).toEqual([]);
     }
   },
-  DEPLOY_MS_MAX,
+  DEPLOY_TIMEOUT_MS,
 );
 
 /** Excludes root volumes, which moto does not delete. */

@@ -5,10 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { sharedStacks } from '../topology/support/assembly.ts';
-import { runInRoom } from './support/run-in-room.ts';
+import { runInSandbox } from './support/run-in-room.ts';
 
 /** The run takes about two minutes on an idle host. */
-const ROOM_MS_MAX = 900_000;
+const SANDBOX_TIMEOUT_MS = 900_000;
 
 let folder: string;
 let found: { code: number; stdout: string; stderr: string; left: readonly string[]; resources: number };
@@ -16,8 +16,11 @@ beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'picl-idp-room-'));
   // Synthesize first, because the sandbox reads the result.
   sharedStacks();
-  found = (await runInRoom(['test/rehearse/support/destroy-room.ts'], { folder, msMax: ROOM_MS_MAX })) as typeof found;
-}, ROOM_MS_MAX);
+  found = (await runInSandbox(['test/rehearse/support/destroy-room.ts'], {
+    folder,
+    msMax: SANDBOX_TIMEOUT_MS,
+  })) as typeof found;
+}, SANDBOX_TIMEOUT_MS);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 test('exits with 0 and leaves no stacks or resources', () => {

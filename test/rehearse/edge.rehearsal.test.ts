@@ -8,10 +8,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { fetchOpenSearch } from '../../tools/opensearch/server.ts';
 import { sharedStacks } from '../topology/support/assembly.ts';
-import { runInRoom } from './support/run-in-room.ts';
+import { runInSandbox } from './support/run-in-room.ts';
 
 /** The run takes about a minute on an idle host, plus the first download of OpenSearch. */
-const ROOM_MS_MAX = 500_000;
+const SANDBOX_TIMEOUT_MS = 500_000;
 
 let folder: string;
 let found: Readonly<Record<string, unknown>>;
@@ -21,8 +21,11 @@ beforeAll(async () => {
   // Synthesize and download first, because the sandbox reads the results and cannot reach Maven.
   sharedStacks();
   await fetchOpenSearch();
-  found = (await runInRoom(['test/rehearse/support/edge-room.ts'], { folder, msMax: ROOM_MS_MAX })) as typeof found;
-}, ROOM_MS_MAX);
+  found = (await runInSandbox(['test/rehearse/support/edge-room.ts'], {
+    folder,
+    msMax: SANDBOX_TIMEOUT_MS,
+  })) as typeof found;
+}, SANDBOX_TIMEOUT_MS);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 test('a client that trusts the CA reaches every webhead through the public name', () => {

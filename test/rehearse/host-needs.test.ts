@@ -2,10 +2,10 @@
 
 import { readFileSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
-import { type Host, PACKAGES, unmetNeeds } from '../../tools/rehearse/host-needs.ts';
+import { type Host, PACKAGES, unmetRequirements } from '../../tools/rehearse/host-needs.ts';
 
 const GIB = 2 ** 30;
-const FIT: Host = {
+const SUITABLE_HOST: Host = {
   platform: 'linux',
   isRoot: true,
   memoryBytes: 12 * GIB,
@@ -13,10 +13,10 @@ const FIT: Host = {
   missingPackages: [],
 };
 
-test('reports nothing for a suitable host', () => expect(unmetNeeds(FIT)).toEqual([]));
+test('reports nothing for a suitable host', () => expect(unmetRequirements(SUITABLE_HOST)).toEqual([]));
 
 test('reports missing packages as one install command', () =>
-  expect(unmetNeeds({ ...FIT, missingPackages: ['haproxy', 'nftables'] })).toEqual([
+  expect(unmetRequirements({ ...SUITABLE_HOST, missingPackages: ['haproxy', 'nftables'] })).toEqual([
     'packages are missing: apt-get update && apt-get install --yes --no-install-recommends haproxy nftables',
   ]));
 
@@ -26,7 +26,7 @@ test.each([
   [{ freeDiskBytes: 3 * GIB }, '10 GiB of free disk space are required, found 3.0'],
   [{ platform: 'darwin', isRoot: false }, 'a rehearsal requires Linux, but this is darwin'],
 ])('reports exactly one problem for a host with %j', (lacking, line) =>
-  expect(unmetNeeds({ ...FIT, ...lacking })).toEqual([line]),
+  expect(unmetRequirements({ ...SUITABLE_HOST, ...lacking })).toEqual([line]),
 );
 
 test.each(Object.keys(PACKAGES))('install-test-packages.sh installs %s', (name) =>

@@ -1,7 +1,7 @@
 /** Tests how Image Builder recipes are parsed into build plans. */
 
 import { expect, test } from '@jest/globals';
-import { addedAuthorities } from '../../tools/rehearse/images/host-settings.ts';
+import { findCustomCas } from '../../tools/rehearse/images/host-settings.ts';
 import { chainHashes, readImagePlans } from '../../tools/rehearse/images/image-plan.ts';
 import { bash, type Document, imageStack } from './support/image-stack.ts';
 
@@ -62,6 +62,6 @@ test('changing a step changes its hash and all later hashes, but no earlier ones
 
 test("returns the host's custom CA certificates without duplicates", () => {
   const certificate = (text: string) => `-----BEGIN CERTIFICATE-----\n${text}\n-----END CERTIFICATE-----\n`;
-  const [brought, added] = [certificate('AAAA'), certificate('BBBB')];
-  expect(addedAuthorities([brought + added, added.replaceAll('\n', '\r\n')], [brought])).toEqual([added]);
+  const [shipped, added] = [certificate('AAAA'), certificate('BBBB')];
+  expect(findCustomCas([shipped + added, added.replaceAll('\n', '\r\n')], [shipped])).toEqual([added]);
 });

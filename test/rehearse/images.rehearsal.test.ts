@@ -11,7 +11,7 @@ import { prepareImages } from '../../tools/rehearse/images/images.ts';
 import { bash, type Document, imageStack } from './support/image-stack.ts';
 
 const FOLDER = '.cache/rehearsal/images';
-const FIRST_MS_MAX = 600_000;
+const FIRST_TIMEOUT_MS = 600_000;
 const PARAMETER = '/imagebuilder/picl-idp/test/image/tiny/0123';
 const RELEASE = 'b'.repeat(64);
 /** Unique per run, so that the images are not served from the cache. */
@@ -56,7 +56,7 @@ test(
     expect(existsSync(join(made.root, 'rehearsal-test'))).toBe(false);
     expect(await prepare(...documents)).toEqual({ lines: [], root: made.root });
   },
-  FIRST_MS_MAX,
+  FIRST_TIMEOUT_MS,
 );
 
 test(
@@ -72,5 +72,5 @@ test(
     );
     expect(readdirSync(FOLDER).filter((name) => name.startsWith('aside-'))).toEqual([]);
   },
-  FIRST_MS_MAX,
+  FIRST_TIMEOUT_MS,
 );

@@ -5,18 +5,18 @@
 
 import { existsSync, rmSync } from 'node:fs';
 import { afterAll, afterEach, expect, test } from '@jest/globals';
-import { call, FIRST, SECOND, tell } from './whole/looks.ts';
-import { START_MS_MAX, startRehearsal, type WholeRehearsal } from './whole/rehearsal.ts';
-import { signUpPerson } from './whole/use.ts';
+import { call, FIRST_REGION, runConsole, SECOND_REGION } from './whole/looks.ts';
+import { START_TIMEOUT_MS, startRehearsal, type TestRehearsal } from './whole/rehearsal.ts';
+import { signUpTestUser } from './whole/use.ts';
 
-const KEPT = '.cache/rehearsal/loadtest';
-const OPTIONS = ['--only', FIRST, '--keep'];
-const isSomebodys = existsSync(KEPT);
+const STATE_DIRECTORY = '.cache/rehearsal/loadtest';
+const OPTIONS = ['--only', FIRST_REGION, '--keep'];
+const existedBefore = existsSync(STATE_DIRECTORY);
 
-let rehearsal: WholeRehearsal | undefined;
-afterEach(() => rehearsal?.stop(), START_MS_MAX);
+let rehearsal: TestRehearsal | undefined;
+afterEach(() => rehearsal?.stop(), START_TIMEOUT_MS);
 afterAll(() => {
-  if (!isSomebodys) rmSync(KEPT, { recursive: true, force: true });
+  if (!existedBefore) rmSync(STATE_DIRECTORY, { recursive: true, force: true });
 });
 
 test(
@@ -24,15 +24,15 @@ test(
   async () => {
     rehearsal = await startRehearsal('loadtest', OPTIONS);
     const { machines } = await rehearsal.status();
-    expect(machines.filter(({ region }) => region === SECOND).map(({ role }) => role)).toEqual(
+    expect(machines.filter(({ region }) => region === SECOND_REGION).map(({ role }) => role)).toEqual(
       Array(3).fill('ring-node'),
     );
-    const person = await signUpPerson(rehearsal);
-    expect(await tell(rehearsal, 'deploy')).toMatch(/no changes/);
+    const user = await signUpTestUser(rehearsal);
+    expect(await runConsole(rehearsal, 'deploy')).toMatch(/no changes/);
     await rehearsal.stop();
 
     rehearsal = await startRehearsal('loadtest', OPTIONS);
-    expect(await call(rehearsal, FIRST, ['login', person])).toMatchObject({ verified: true });
+    expect(await call(rehearsal, FIRST_REGION, ['login', user])).toMatchObject({ verified: true });
   },
-  2 * START_MS_MAX,
+  2 * START_TIMEOUT_MS,
 );

@@ -2,9 +2,15 @@
 
 import { expect, test } from '@jest/globals';
 import type { Instance, Interface } from '../../tools/rehearse/machines/instances.ts';
-import { isUnhealthy, nameOf, nextSteps, type Standing, subnetForNext } from '../../tools/rehearse/machines/plan.ts';
+import {
+  type ContainerState,
+  isUnhealthy,
+  nameOf,
+  nextSteps,
+  subnetForNext,
+} from '../../tools/rehearse/machines/plan.ts';
 import { nameServerOf } from '../../tools/rehearse/machines/prepare.ts';
-import { createTurns } from '../../tools/rehearse/machines/turns.ts';
+import { createConcurrencyLimiter } from '../../tools/rehearse/machines/turns.ts';
 
 const FIRST: Interface = {
   region: 'us-east-1',
@@ -15,7 +21,7 @@ const FIRST: Interface = {
   securityGroupIds: [],
   isPublic: false,
 };
-const OWN: Interface = { ...FIRST, index: 1, address: '10.40.8.20', macAddress: '02:00:00:00:00:02' };
+const SECONDARY: Interface = { ...FIRST, index: 1, address: '10.40.8.20', macAddress: '02:00:00:00:00:02' };
 
 function instance(id: string, changes: Partial<Instance> = {}): Instance {
   return {
@@ -33,7 +39,7 @@ function instance(id: string, changes: Partial<Instance> = {}): Instance {
   };
 }
 
-function standing(one: Instance, changes: Partial<Standing> = {}): Standing {
+function container(one: Instance, changes: Partial<ContainerState> = {}): ContainerState {
   const { interfaces: links, volumeIds } = one;
   return {
     name: 'webhead-1.us-east-1',
@@ -46,54 +52,54 @@ function standing(one: Instance, changes: Partial<Standing> = {}): Standing {
   };
 }
 
-const stepNames = (instances: readonly Instance[], machines: readonly Standing[]) =>
+const stepNames = (instances: readonly Instance[], machines: readonly ContainerState[]) =>
   nextSteps(instances, machines).map(({ step, name }) => `${step} ${name}`);
 
 test('boots each new instance under the lowest free number of its role', () => {
-  const there = standing(instance('i-2'), { name: 'webhead-2.us-east-1' });
+  const there = container(instance('i-2'), { name: 'webhead-2.us-east-1' });
   const names = stepNames([instance('i-1'), instance('i-2'), instance('i-3')], [there]);
   expect(names).toEqual(['boot webhead-1.us-east-1', 'boot webhead-3.us-east-1']);
 });
 
 test('plans nothing for a container that matches its instance', () => {
-  expect(stepNames([instance('i-1')], [standing(instance('i-1'))])).toEqual([]);
+  expect(stepNames([instance('i-1')], [container(instance('i-1'))])).toEqual([]);
 });
 
 test.each([
-  ['an interface', { interfaces: [FIRST, OWN] }],
+  ['an interface', { interfaces: [FIRST, SECONDARY] }],
   ['a volume', { volumeIds: ['vol-1'] }],
   ['an Elastic IP', { interfaces: [{ ...FIRST, elasticAddress: '54.214.0.1' }] }],
 ])('adjusts a container whose instance gained %s', (_, changes) => {
-  const names = stepNames([instance('i-1', changes)], [standing(instance('i-1'))]);
+  const names = stepNames([instance('i-1', changes)], [container(instance('i-1'))]);
   expect(names).toEqual(['adjust webhead-1.us-east-1']);
 });
 
 test('adjusts a container whose volume was detached', () => {
   const before = instance('i-1', { volumeIds: ['vol-1'] });
-  expect(stepNames([instance('i-1')], [standing(before)])).toEqual(['adjust webhead-1.us-east-1']);
+  expect(stepNames([instance('i-1')], [container(before)])).toEqual(['adjust webhead-1.us-east-1']);
 });
 
 test('removes the container of a terminated instance', () => {
-  expect(stepNames([], [standing(instance('i-1'))])).toEqual(['remove webhead-1.us-east-1']);
+  expect(stepNames([], [container(instance('i-1'))])).toEqual(['remove webhead-1.us-east-1']);
 });
 
 test('replaces an exited container only once', () => {
   const one = instance('i-1');
-  expect(stepNames([one], [standing(one, { state: 'ended' })])).toEqual(['replace webhead-1.us-east-1']);
-  expect(stepNames([one], [standing(one, { state: 'given up' })])).toEqual([]);
+  expect(stepNames([one], [container(one, { state: 'ended' })])).toEqual(['replace webhead-1.us-east-1']);
+  expect(stepNames([one], [container(one, { state: 'given up' })])).toEqual([]);
 });
 
 test('plans nothing while a step is in progress', () => {
-  expect(stepNames([], [standing(instance('i-1'), { state: 'busy' })])).toEqual([]);
+  expect(stepNames([], [container(instance('i-1'), { state: 'busy' })])).toEqual([]);
 });
 
 test('replaces a stopped instance unless the operator stopped it', () => {
   const stopped = instance('i-1', { state: 'stopped' });
-  expect(stepNames([stopped], [standing(stopped)])).toEqual(['shut down webhead-1.us-east-1']);
-  expect(stepNames([stopped], [standing(stopped, { state: 'down', isHeld: true })])).toEqual([]);
-  expect(stepNames([stopped], [standing(stopped, { state: 'down' })])).toEqual(['replace webhead-1.us-east-1']);
+  expect(stepNames([stopped], [container(stopped)])).toEqual(['shut down webhead-1.us-east-1']);
+  expect(stepNames([stopped], [container(stopped, { state: 'down', isHeld: true })])).toEqual([]);
+  expect(stepNames([stopped], [container(stopped, { state: 'down' })])).toEqual(['replace webhead-1.us-east-1']);
   const started = instance('i-1');
-  expect(stepNames([started], [standing(stopped, { state: 'down', isHeld: true })])).toEqual([
+  expect(stepNames([started], [container(stopped, { state: 'down', isHeld: true })])).toEqual([
     'boot webhead-1.us-east-1',
   ]);
 });
@@ -101,7 +107,7 @@ test('replaces a stopped instance unless the operator stopped it', () => {
 test('a replacement for ring-1 waits until its predecessor is removed', () => {
   const tags = { 'picl-idp:role': 'ring-node', 'picl-idp:machine': 'loadtest/ring-1' };
   const [before, next] = [instance('i-1', { tags }), instance('i-2', { tags })];
-  expect(stepNames([next], [standing(before, { name: 'ring-1', state: 'busy' })])).toEqual([]);
+  expect(stepNames([next], [container(before, { name: 'ring-1', state: 'busy' })])).toEqual([]);
   expect(stepNames([next], [])).toEqual(['boot ring-1']);
 });
 
@@ -135,7 +141,7 @@ test('the VPC resolver is at the base address plus two', () => {
 });
 
 test('the limiter runs all ten tasks, at most three at a time', async () => {
-  const takeTurn = createTurns(3);
+  const limit = createConcurrencyLimiter(3);
   let [working, most] = [0, 0];
   const work = async () => {
     working += 1;
@@ -143,6 +149,6 @@ test('the limiter runs all ten tasks, at most three at a time', async () => {
     await new Promise(setImmediate);
     working -= 1;
   };
-  await Promise.all(Array.from({ length: 10 }, () => takeTurn(work)));
+  await Promise.all(Array.from({ length: 10 }, () => limit(work)));
   expect([working, most]).toEqual([0, 3]);
 });

@@ -65,9 +65,9 @@ describe('rejects a request', () => {
   test('from an address that belongs to no instance', async () => {
     const world = { account: ACCOUNT, registry: registryWith(NETWORK) };
     const empty = { running: [] };
-    const lonely = await startMetadata(world, { machines: empty, host: '127.0.0.1', port: 0 });
-    const answer = await fetch(`http://127.0.0.1:${lonely.port}/latest/meta-data/`);
-    await lonely.close();
-    expect(answer.status).toBe(403);
+    const emptyServer = await startMetadata(world, { machines: empty, host: '127.0.0.1', port: 0 });
+    const result = await fetch(`http://127.0.0.1:${emptyServer.port}/latest/meta-data/`);
+    await emptyServer.close();
+    expect(result.status).toBe(403);
   });
 });

@@ -1,7 +1,7 @@
 /** Tests how instance names on the command line are resolved. */
 
 import { expect, test } from '@jest/globals';
-import { named } from '../../tools/rehearse/machines/named.ts';
+import { resolveInstanceName } from '../../tools/rehearse/machines/named.ts';
 
 const NAMES = ['webhead-1.us-west-2', 'webhead-1.us-east-1', 'mail-sink-1.us-east-1', 'ring-2', 'ring-21'];
 
@@ -10,15 +10,17 @@ test.each([
   ['mail-sink-1', 'mail-sink-1.us-east-1'],
   ['ring-2', 'ring-2'],
 ])('resolves %s to %s', (wanted, name) => {
-  expect(named(NAMES, wanted)).toBe(name);
+  expect(resolveInstanceName(NAMES, wanted)).toBe(name);
 });
 
 test('rejects an ambiguous name and lists the matches', () => {
-  expect(() => named(NAMES, 'webhead-1')).toThrow(
+  expect(() => resolveInstanceName(NAMES, 'webhead-1')).toThrow(
     'instance: got webhead-1, allowed: webhead-1.us-east-1, webhead-1.us-west-2',
   );
 });
 
 test('rejects an unknown name and lists all instances', () => {
-  expect(() => named(NAMES, 'ring')).toThrow(/^instance: got ring, allowed: mail-sink-1.us-east-1, ring-2, ring-21, /);
+  expect(() => resolveInstanceName(NAMES, 'ring')).toThrow(
+    /^instance: got ring, allowed: mail-sink-1.us-east-1, ring-2, ring-21, /,
+  );
 });

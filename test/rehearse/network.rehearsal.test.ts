@@ -4,17 +4,17 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { placeOf, stacksOf } from '../../operator/assembly.ts';
-import { MOTO_START_MS_MAX, startMoto } from '../../tools/moto/moto.ts';
+import { accountAndRegionOf, stacksOf } from '../../operator/assembly.ts';
+import { MOTO_START_TIMEOUT_MS, startMoto } from '../../tools/moto/moto.ts';
 import { synthesizeNow } from '../../tools/topology/synthesize-now.ts';
 import { deploy } from '../../tools/trial/deploy.ts';
 import { prepareAccount } from '../../tools/trial/try-deploy.ts';
 import { fixtureEnvironment } from '../fixtures/environments.ts';
 import { writeRegistry } from './network/registry-file.ts';
-import { runInRoom } from './support/run-in-room.ts';
+import { runInSandbox } from './support/run-in-room.ts';
 import { CHECKS_THRESHOLDS } from './support/thresholds.ts';
 
-const ROOM_MS_MAX = 240_000;
+const SANDBOX_TIMEOUT_MS = 240_000;
 
 let folder: string;
 let natAddress: unknown;
@@ -23,7 +23,7 @@ let found: Readonly<Record<string, unknown>>;
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'picl-idp-room-'));
   const stacks = stacksOf(synthesizeNow(), 'loadtest');
-  const moto = await startMoto({ accountId: placeOf(stacks).account, managedPolicies: true });
+  const moto = await startMoto({ accountId: accountAndRegionOf(stacks).account, managedPolicies: true });
   try {
     await prepareAccount(moto, stacks, [fixtureEnvironment('loadtest').publicZone]);
     const { registry } = await deploy(stacks, moto);
@@ -34,8 +34,11 @@ beforeAll(async () => {
   } finally {
     await moto.stop();
   }
-  found = (await runInRoom(['test/rehearse/network/room.ts'], { folder, msMax: ROOM_MS_MAX })) as typeof found;
-}, MOTO_START_MS_MAX + ROOM_MS_MAX);
+  found = (await runInSandbox(['test/rehearse/network/room.ts'], {
+    folder,
+    msMax: SANDBOX_TIMEOUT_MS,
+  })) as typeof found;
+}, MOTO_START_TIMEOUT_MS + SANDBOX_TIMEOUT_MS);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 test('allows exactly the flows in the flow matrix', () =>

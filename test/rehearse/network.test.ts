@@ -4,17 +4,17 @@ import { expect, test } from '@jest/globals';
 import { awsAddresses, endpointAddresses } from '../../tools/rehearse/network/aws-addresses.ts';
 import { readPeerings, readRegionNetworks } from '../../tools/rehearse/network/declared.ts';
 import { scriptOf } from '../../tools/rehearse/network/namespaces.ts';
-import { changes, routerLines } from '../../tools/rehearse/network/routes.ts';
-import { rulesText } from '../../tools/rehearse/network/rules.ts';
-import { gathered, type NewHost, turns } from '../../tools/rehearse/network/turns.ts';
+import { diffRoutes, routerRoutes } from '../../tools/rehearse/network/routes.ts';
+import { renderRuleset } from '../../tools/rehearse/network/rules.ts';
+import { createHostBatcher, createSerialQueue, type NewHost } from '../../tools/rehearse/network/turns.ts';
 import { twoRegions } from './network/two-regions.ts';
 
 const registry = twoRegions();
 const [east] = readRegionNetworks(registry);
 if (east === undefined) throw new Error('the fixture has no VPC');
 
-const rules = (changed: Partial<Parameters<typeof rulesText>[0]> = {}) =>
-  rulesText({
+const rules = (changed: Partial<Parameters<typeof renderRuleset>[0]> = {}) =>
+  renderRuleset({
     network: east,
     awsAddresses: awsAddresses(registry),
     links: [],
@@ -39,7 +39,7 @@ test('rejects two VPCs in one region', () => {
 });
 
 test('each subnet has the routes of its table, and no others', () => {
-  const lines = routerLines(east, new Map([['pcx-1', 'peer1a']]));
+  const lines = routerRoutes(east, new Map([['pcx-1', 'peer1a']]));
   const table = /^rule from 10.40.40.0\/28 lookup (\d+)/m.exec(lines.join('\n'))?.[1];
   expect(lines.filter((line) => line.includes(`table ${table}`))).toEqual([
     `route 10.41.40.0/21 dev peer1a table ${table}`,
@@ -48,7 +48,7 @@ test('each subnet has the routes of its table, and no others', () => {
 });
 
 test('a route to a region that does not exist yet is a blackhole', () =>
-  expect(routerLines(east, new Map())).toContain('route blackhole 10.41.40.0/21 table 102'));
+  expect(routerRoutes(east, new Map())).toContain('route blackhole 10.41.40.0/21 table 102'));
 
 test('a security group allows the declared ingress, and all egress if it has no egress rules', () => {
   expect(rules()).toContain('ip daddr @sg-webhead ip saddr 10.40.0.0/24 tcp dport 8000-8010 accept');
@@ -87,14 +87,14 @@ test('an interface joins its security groups, and gets a public address only if 
 });
 
 test('unchanged routes produce no commands', () =>
-  expect(changes(['route a', 'rule b'], ['rule b', 'route c'])).toEqual(['route del a', 'route add c']));
+  expect(diffRoutes(['route a', 'rule b'], ['rule b', 'route c'])).toEqual(['route del a', 'route add c']));
 
 test('rejects a namespace name with shell metacharacters', () =>
   expect(() => scriptOf([{ namespace: 'x; true', ip: ['link'] }])).toThrow(RangeError));
 
 test('hosts added during a change are batched, and a rejected host does not fail the batch', async () => {
   const batches: (readonly string[])[] = [];
-  const { add, end } = gathered(turns(), async (hosts: readonly NewHost[]) => {
+  const { add, end } = createHostBatcher(createSerialQueue(), async (hosts: readonly NewHost[]) => {
     batches.push(hosts.map(({ name }) => name));
     return new Map([['bad', new RangeError('no such subnet')]]);
   });

@@ -5,7 +5,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { getPriority, setPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
-import { BOOTING_NICENESS, givePrecedence } from '../../tools/rehearse/machines/precedence.ts';
+import { BOOTING_NICENESS, raiseCpuPriority } from '../../tools/rehearse/machines/precedence.ts';
 
 test('raises the priority of processes in nested cgroups, and skips those that have exited', () => {
   const cgroup = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
@@ -17,7 +17,7 @@ test('raises the priority of processes in nested cgroups, and skips those that h
     const unit = join(cgroup, 'system.slice/picl-idp-webhead.service');
     mkdirSync(unit, { recursive: true });
     writeFileSync(join(unit, 'cgroup.procs'), `${spawnSync('true').pid}\n${pid}\n`);
-    givePrecedence(cgroup);
+    raiseCpuPriority(cgroup);
     expect(getPriority(pid)).toBe(0);
   } finally {
     running.kill();

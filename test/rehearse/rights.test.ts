@@ -2,16 +2,16 @@
 
 import { describe, expect, test } from '@jest/globals';
 import type { Properties } from '../../operator/assembly.ts';
-import { type AwsCall, readCall } from '../../tools/rehearse/aws/call.ts';
-import { judge, statementsOf, type Wanted } from '../../tools/rehearse/aws/policy.ts';
-import { wantedRights } from '../../tools/rehearse/aws/wanted-rights.ts';
+import { type AwsCall, parseAwsCall } from '../../tools/rehearse/aws/call.ts';
+import { evaluatePolicy, type RequiredPermission, statementsOf } from '../../tools/rehearse/aws/policy.ts';
+import { requiredPermissions } from '../../tools/rehearse/aws/wanted-rights.ts';
 import { ACCOUNT, REGION, registryWith } from './support/aws-world.ts';
 
 const INSTANCE = 'arn:aws:ec2:us-east-1:222222222222:instance/i-1';
 
-function verdict(statement: Properties, wanted: Partial<Wanted>) {
+function verdict(statement: Properties, wanted: Partial<RequiredPermission>) {
   const document = { Statement: { Effect: 'Allow', Action: '*', Resource: '*', ...statement } };
-  return judge(statementsOf(document), { action: 'ec2:AttachVolume', resource: INSTANCE, ...wanted });
+  return evaluatePolicy(statementsOf(document), { action: 'ec2:AttachVolume', resource: INSTANCE, ...wanted });
 }
 
 describe('a policy', () => {
@@ -30,8 +30,8 @@ describe('a policy', () => {
         { Effect: 'Deny', NotAction: 'ec2:Describe*', Resource: '*' },
       ],
     });
-    expect(judge(statementsOf(document), { action: 'ec2:AttachVolume', resource: INSTANCE })).toBe('denied');
-    expect(judge(statementsOf(document), { action: 'ec2:DescribeVolumes', resource: '*' })).toBe('allowed');
+    expect(evaluatePolicy(statementsOf(document), { action: 'ec2:AttachVolume', resource: INSTANCE })).toBe('denied');
+    expect(evaluatePolicy(statementsOf(document), { action: 'ec2:DescribeVolumes', resource: '*' })).toBe('allowed');
   });
 
   test('evaluates tag conditions, and ignores values that are unknown', () => {
@@ -65,10 +65,10 @@ function request(
   }: Partial<Record<'method' | 'url' | 'body', string>> & { headers?: object },
 ): AwsCall {
   const authorization = `AWS4-HMAC-SHA256 Credential=ASIA1/20261222/${REGION}/${service}/aws4_request, SignedHeaders=host, Signature=0`;
-  return readCall({ method, url, headers: { authorization, ...headers }, body: Buffer.from(body) });
+  return parseAwsCall({ method, url, headers: { authorization, ...headers }, body: Buffer.from(body) });
 }
 
-const asked = (service: string, target: string, parameters: object) =>
+const jsonRequest = (service: string, target: string, parameters: object) =>
   request(service, { headers: { 'x-amz-target': target }, body: JSON.stringify(parameters) });
 const form = (service: string, parameters: Record<string, string>) =>
   request(service, {
@@ -85,54 +85,60 @@ const registry = registryWith({
 });
 const tagsOf = async (id: string) => ({ Name: `name of ${id}` });
 
-async function rightsOf(call: AwsCall): Promise<readonly string[]> {
-  const wanted = await wantedRights(call, { account: ACCOUNT, registry, tagsOf });
+async function permissionsOf(call: AwsCall): Promise<readonly string[]> {
+  const wanted = await requiredPermissions(call, { account: ACCOUNT, registry, tagsOf });
   return wanted.map(({ action, resource }) => `${action} ${resource}`);
 }
 
 describe('required permissions', () => {
   test('use the full ARN of a secret that is requested by name', async () => {
-    const call = asked('secretsmanager', 'secretsmanager.GetSecretValue', { SecretId: 'picl-idp/loadtest/log-agent' });
+    const call = jsonRequest('secretsmanager', 'secretsmanager.GetSecretValue', {
+      SecretId: 'picl-idp/loadtest/log-agent',
+    });
     const arn = SECRET.replace('us-west-2', 'us-east-1');
-    expect(await rightsOf(call)).toEqual([`secretsmanager:GetSecretValue ${arn}`]);
+    expect(await permissionsOf(call)).toEqual([`secretsmanager:GetSecretValue ${arn}`]);
   });
 
   test('use the single-message action for SQS and SNS batch calls', async () => {
     const QueueUrl = `https://sqs.us-east-1.amazonaws.com/${ACCOUNT}/events`;
-    expect(await rightsOf(asked('sqs', 'AmazonSQS.DeleteMessageBatch', { QueueUrl }))).toEqual([
+    expect(await permissionsOf(jsonRequest('sqs', 'AmazonSQS.DeleteMessageBatch', { QueueUrl }))).toEqual([
       `sqs:DeleteMessage arn:aws:sqs:us-east-1:${ACCOUNT}:events`,
     ]);
-    expect(await rightsOf(form('sns', { Action: 'PublishBatch', TopicArn: 'arn:topic' }))).toEqual([
+    expect(await permissionsOf(form('sns', { Action: 'PublishBatch', TopicArn: 'arn:topic' }))).toEqual([
       'sns:Publish arn:topic',
     ]);
   });
 
   test('cover the volume, the instance and any KMS key for AttachVolume', async () => {
     const attach = (VolumeId: string) => form('ec2', { Action: 'AttachVolume', VolumeId, InstanceId: 'i-1' });
-    expect(await rightsOf(attach('vol-2'))).toEqual([
+    expect(await permissionsOf(attach('vol-2'))).toEqual([
       `ec2:AttachVolume arn:aws:ec2:us-east-1:${ACCOUNT}:volume/vol-2`,
       `ec2:AttachVolume ${INSTANCE}`,
     ]);
-    expect(await rightsOf(attach('vol-1'))).toContain(`kms:CreateGrant arn:aws:kms:us-east-1:${ACCOUNT}:key/key-1`);
-    expect(await rightsOf(form('ec2', { Action: 'DescribeVolumes' }))).toEqual(['ec2:DescribeVolumes *']);
+    expect(await permissionsOf(attach('vol-1'))).toContain(
+      `kms:CreateGrant arn:aws:kms:us-east-1:${ACCOUNT}:key/key-1`,
+    );
+    expect(await permissionsOf(form('ec2', { Action: 'DescribeVolumes' }))).toEqual(['ec2:DescribeVolumes *']);
   });
 
   test('handle virtual-hosted-style and path-style S3 requests', async () => {
     const put = { method: 'PUT', url: '/router-1/a%20b?x-id=PutObject' };
     const host = { host: 'logs.s3.us-east-1.amazonaws.com' };
-    expect(await rightsOf(request('s3', { ...put, headers: host }))).toEqual([
+    expect(await permissionsOf(request('s3', { ...put, headers: host }))).toEqual([
       's3:PutObject arn:aws:s3:::logs/router-1/a b',
     ]);
-    expect(await rightsOf(request('s3', { method: 'GET', url: '/logs?list-type=2' }))).toEqual([
+    expect(await permissionsOf(request('s3', { method: 'GET', url: '/logs?list-type=2' }))).toEqual([
       's3:ListBucket arn:aws:s3:::logs',
     ]);
   });
 
   test('include the request path for a known OpenSearch endpoint', async () => {
     const get = { method: 'GET', url: '/_index_template/lines' };
-    const right = `es:ESHttpGet arn:aws:es:us-east-1:${ACCOUNT}:domain/logs/_index_template/lines`;
-    expect(await rightsOf(request('es', { ...get, headers: { host: 'search.example.org:443' } }))).toEqual([right]);
-    expect(await rightsOf(request('es', { ...get, headers: { host: 'another.example.org' } }))).toEqual([
+    const permission = `es:ESHttpGet arn:aws:es:us-east-1:${ACCOUNT}:domain/logs/_index_template/lines`;
+    expect(await permissionsOf(request('es', { ...get, headers: { host: 'search.example.org:443' } }))).toEqual([
+      permission,
+    ]);
+    expect(await permissionsOf(request('es', { ...get, headers: { host: 'another.example.org' } }))).toEqual([
       'es:ESHttpGet undefined',
     ]);
   });
@@ -144,15 +150,15 @@ describe('required permissions', () => {
       Content: {},
     };
     const call = request('ses', { url: '/v2/email/outbound-emails', body: JSON.stringify(parameters) });
-    expect(await rightsOf(call)).toEqual([
+    expect(await permissionsOf(call)).toEqual([
       `ses:SendEmail arn:aws:ses:us-east-1:${ACCOUNT}:identity/example.org`,
       `ses:SendEmail arn:aws:ses:us-east-1:${ACCOUNT}:configuration-set/prod`,
     ]);
   });
 
   test('are empty for GetCallerIdentity, and omit a resource that cannot be determined', async () => {
-    expect(await rightsOf(form('sts', { Action: 'GetCallerIdentity' }))).toEqual([]);
-    expect(await rightsOf(asked('ssm', 'AmazonSSM.GetParameter', { Name: 'x' }))).toEqual([
+    expect(await permissionsOf(form('sts', { Action: 'GetCallerIdentity' }))).toEqual([]);
+    expect(await permissionsOf(jsonRequest('ssm', 'AmazonSSM.GetParameter', { Name: 'x' }))).toEqual([
       'ssm:GetParameter undefined',
     ]);
   });

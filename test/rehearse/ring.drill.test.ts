@@ -6,19 +6,19 @@
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { until } from '../support/until.ts';
 import { inOperatorShell, shellAfter } from './whole/operator-shell.ts';
-import { openRehearsal, START_MS_MAX, type WholeRehearsal } from './whole/rehearsal.ts';
+import { openRehearsal, START_TIMEOUT_MS, type TestRehearsal } from './whole/rehearsal.ts';
 
-const MS_MAX = 1_200_000;
-const SLOWLY = { msMax: 240_000, everyMs: 2000 };
+const TEST_TIMEOUT_MS = 1_200_000;
+const SLOW_POLLING = { msMax: 240_000, everyMs: 2000 };
 const [SESSION] = shellAfter('## Connecting to the cluster', 'docs/ring-operation.md')
   .replace('.idp.', '.loadtest.idp.')
   .split(' &');
 
-let rehearsal: WholeRehearsal;
+let rehearsal: TestRehearsal;
 beforeAll(async () => {
   rehearsal = await openRehearsal();
-}, START_MS_MAX);
-afterAll(() => rehearsal?.stop(), START_MS_MAX);
+}, START_TIMEOUT_MS);
+afterAll(() => rehearsal?.stop(), START_TIMEOUT_MS);
 
 const piclIdp = (command: string) =>
   inOperatorShell(
@@ -32,7 +32,7 @@ const piclIdp = (command: string) =>
   );
 const accounts = () => piclIdp(`ring cql $E --execute 'SELECT uid, state, generation FROM picl_claims.accounts'`);
 const signUp = () =>
-  until('a sign-up', async () => (await rehearsal.console('sign-up', 'us-east-1')).code === 0, SLOWLY);
+  until('a sign-up', async () => (await rehearsal.console('sign-up', 'us-east-1')).code === 0, SLOW_POLLING);
 
 /** @returns the name of the new backup. */
 async function backUp(): Promise<string> {
@@ -49,7 +49,7 @@ describe('an operator', () => {
         /ring nodes: 6 are sending heartbeats/,
       );
     },
-    MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
@@ -63,7 +63,7 @@ describe('an operator', () => {
         /ring nodes: 6 are sending heartbeats/,
       );
     },
-    MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
@@ -77,6 +77,6 @@ describe('an operator', () => {
       expect(await accounts()).toBe(before);
       await signUp();
     },
-    MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 });

@@ -2,13 +2,13 @@
 
 import { expect, test } from '@jest/globals';
 import type { Properties } from '../../operator/assembly.ts';
-import { readCall } from '../../tools/rehearse/aws/call.ts';
-import { createRights } from '../../tools/rehearse/aws/rights.ts';
-import type { World } from '../../tools/rehearse/world.ts';
+import { parseAwsCall } from '../../tools/rehearse/aws/call.ts';
+import { createAuthorizer } from '../../tools/rehearse/aws/rights.ts';
+import type { EmulatedAccount } from '../../tools/rehearse/world.ts';
 import { ACCOUNT, LINK, MACHINE, NETWORK, REGION, ROLE, registryWith } from './support/aws-world.ts';
 
 const OUTSIDE = '52.40.0.9';
-const call = readCall({
+const call = parseAwsCall({
   method: 'POST',
   url: '/',
   headers: {
@@ -25,17 +25,17 @@ interface Case {
 }
 
 async function refusal({ role = ROLE, endpointPolicy, address = LINK.address }: Case) {
-  const said: string[] = [];
+  const output: string[] = [];
   const endpoint = {
     type: 'AWS::EC2::VPCEndpoint',
     VpcId: 'vpc-1',
     ServiceName: `com.amazonaws.${REGION}.secretsmanager`,
   };
   const declared = endpointPolicy === undefined ? endpoint : { ...endpoint, PolicyDocument: endpointPolicy };
-  const moto = { call: () => Promise.reject(new Error('no such policy')) } as unknown as World['moto'];
+  const moto = { call: () => Promise.reject(new Error('no such policy')) } as unknown as EmulatedAccount['moto'];
   const registry = registryWith({ ...NETWORK, ...role, 'vpce-1': declared });
-  const rights = createRights({ account: ACCOUNT, registry, moto }, (line) => void said.push(line));
-  return { refusal: await rights.refusalOf(call, MACHINE, address), said };
+  const authorizer = createAuthorizer({ account: ACCOUNT, registry, moto }, (line) => void output.push(line));
+  return { refusal: await authorizer.refusalOf(call, MACHINE, address), said: output };
 }
 
 test('allows a call that the role permits if the endpoint has no policy or also permits it', async () => {

@@ -2,21 +2,26 @@
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { stacksOf } from '../../operator/assembly.ts';
-import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../tools/moto/moto.ts';
-import { createDeployment, type Deployment, type Fault } from '../../tools/trial/deploy.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
+import { createDeployment, type Deployment, type ResourceFailure } from '../../tools/trial/deploy.ts';
 import { prepareAccount } from '../../tools/trial/try-deploy.ts';
 import { fixtureEnvironment } from '../fixtures/environments.ts';
 import { sharedStacks } from '../topology/support/assembly.ts';
-import { placesCalled } from './support/callers.ts';
-import { callsLost, type Environment, readEnvironment, targetsLost } from './support/reach.ts';
+import { endpointsCalled } from './support/callers.ts';
+import {
+  type Environment,
+  findUnreachableEndpoints,
+  findUnreachableTargets,
+  readEnvironment,
+} from './support/reach.ts';
 
 /** The deployment takes about 20 s on an idle host. */
-const DEPLOY_MS_MAX = 400_000;
+const DEPLOY_TIMEOUT_MS = 400_000;
 
 describe.each(['dev', 'loadtest', 'prod'])('in %s', (name) => {
   let moto: Moto;
   let deployment: Deployment;
-  let faults: readonly Fault[];
+  let faults: readonly ResourceFailure[];
   let environment: Environment;
   beforeAll(async () => {
     const { account, publicZone } = fixtureEnvironment(name);
@@ -26,14 +31,14 @@ describe.each(['dev', 'loadtest', 'prod'])('in %s', (name) => {
     deployment = createDeployment(moto);
     faults = await deployment.deploy(stacks);
     environment = readEnvironment(deployment.registry);
-  }, MOTO_START_MS_MAX + DEPLOY_MS_MAX);
+  }, MOTO_START_TIMEOUT_MS + DEPLOY_TIMEOUT_MS);
   afterAll(() => moto?.stop());
 
   test('every resource is created', () => expect(faults).toEqual([]));
 
   test('every configured endpoint resolves, has a listener, and is allowed by routes and security groups', () => {
-    expect(environment.callers.flatMap(placesCalled).length).toBeGreaterThan(0);
-    expect(callsLost(environment)).toEqual([]);
+    expect(environment.callers.flatMap(endpointsCalled).length).toBeGreaterThan(0);
+    expect(findUnreachableEndpoints(environment)).toEqual([]);
   });
 
   test.each([
@@ -45,9 +50,9 @@ describe.each(['dev', 'loadtest', 'prod'])('in %s', (name) => {
     if (name === 'dev' && type !== 'AWS::EC2::Route') return; // The box calls only AWS APIs.
     const { registry } = deployment;
     const without = { ...registry, ofType: (one: string) => (one === type ? [] : registry.ofType(one)) };
-    expect(callsLost(readEnvironment(without)).join('\n')).toContain(fault);
+    expect(findUnreachableEndpoints(readEnvironment(without)).join('\n')).toContain(fault);
   });
 
   test('every load balancer can reach its targets on a port that they listen on', () =>
-    expect(targetsLost(environment, deployment.registry)).toEqual([]));
+    expect(findUnreachableTargets(environment, deployment.registry)).toEqual([]));
 });

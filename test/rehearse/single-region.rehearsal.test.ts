@@ -7,8 +7,8 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { copyFixtureRegions } from '../fixtures/copy-regions.ts';
 import { copyProject } from './whole/changed-release.ts';
 import { inOperatorShell } from './whole/operator-shell.ts';
-import { START_MS_MAX, startRehearsal, type WholeRehearsal } from './whole/rehearsal.ts';
-import { signUpPerson } from './whole/use.ts';
+import { START_TIMEOUT_MS, startRehearsal, type TestRehearsal } from './whole/rehearsal.ts';
+import { signUpTestUser } from './whole/use.ts';
 
 const STEP_MS_MAX = 300_000;
 const POLL_MS = 2000;
@@ -21,22 +21,22 @@ for (let n = 0; n < 7; n += 1) statuses.push((await fetch('https://accounts.${ZO
 console.log(statuses.join());`;
 
 let root = '';
-let rehearsal: WholeRehearsal;
+let rehearsal: TestRehearsal;
 beforeAll(async () => {
   root = copyProject();
   copyFixtureRegions(root, ['single']);
   mkdirSync('.cache', { recursive: true });
   symlinkSync(resolve('.cache'), join(root, '.cache'));
   rehearsal = await startRehearsal('single', [], root);
-}, START_MS_MAX);
+}, START_TIMEOUT_MS);
 afterAll(async () => {
   await rehearsal?.stop();
   rmSync(root, { recursive: true, force: true });
-}, START_MS_MAX);
+}, START_TIMEOUT_MS);
 
 test(
   'a user signs up and gets a Sync token',
-  async () => expect((await signUpPerson(rehearsal, ZONE)).email).toContain('@'),
+  async () => expect((await signUpTestUser(rehearsal, ZONE)).email).toContain('@'),
   STEP_MS_MAX,
 );
 

@@ -4,22 +4,22 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { flowCases } from './whole/flow-cases.ts';
 import { loadTestCases } from './whole/load-test-cases.ts';
 import { logCases } from './whole/log-cases.ts';
-import { lossCases } from './whole/loss-cases.ts';
-import { openRehearsal, START_MS_MAX, type WholeRehearsal } from './whole/rehearsal.ts';
+import { outageCases } from './whole/loss-cases.ts';
+import { openRehearsal, START_TIMEOUT_MS, type TestRehearsal } from './whole/rehearsal.ts';
 import { rollCases } from './whole/roll-cases.ts';
 import { signUpCases } from './whole/sign-up-cases.ts';
 
-let rehearsal: WholeRehearsal;
+let rehearsal: TestRehearsal;
 beforeAll(async () => {
   rehearsal = await openRehearsal();
-}, START_MS_MAX);
-afterAll(() => rehearsal?.stop(), START_MS_MAX);
+}, START_TIMEOUT_MS);
+afterAll(() => rehearsal?.stop(), START_TIMEOUT_MS);
 
 signUpCases(() => rehearsal);
 flowCases(() => rehearsal);
 logCases(() => rehearsal);
 loadTestCases(() => rehearsal);
-lossCases(() => rehearsal);
+outageCases(() => rehearsal);
 rollCases(() => rehearsal);
 
 test('no AWS call from an instance was denied', async () => expect((await rehearsal.status()).refused).toEqual([]));

@@ -7,15 +7,23 @@ import { createAccountsClient } from '../../app/client/client.ts';
 import { lastMailOf } from '../../tools/prove/services/mailbox.ts';
 import { piclIdp } from '../operator/support/picl-idp.ts';
 import type { TestBox } from '../support/box.ts';
-import { askOauth, findAccess, findAccount, findPerson, findPlace, findRecords, type Person } from './people.ts';
-import { fileOf, peopleOf, RELEASES } from './released.ts';
+import {
+  type FixtureUser,
+  findAccess,
+  findAccount,
+  findAssignment,
+  findRecords,
+  readUserState,
+  requestOauthToken,
+} from './people.ts';
+import { fileOf, RELEASES, usersOf } from './released.ts';
 import { copyData, type DataCopy, startOn } from './released-data.ts';
 
 const STEP_MS = 120_000;
 const NEW_PASSWORD = 'a pässword of today';
 
 describe.each(RELEASES)('the data of %s', (release) => {
-  const people = peopleOf(release);
+  const users = usersOf(release);
   let data: DataCopy;
   let box: TestBox;
   beforeAll(async () => {
@@ -27,20 +35,20 @@ describe.each(RELEASES)('the data of %s', (release) => {
     await data?.remove();
   }, STEP_MS);
 
-  const findAll = (all: readonly Person[]) => Promise.all(all.map((person) => findPerson(box, person)));
+  const findAll = (all: readonly FixtureUser[]) => Promise.all(all.map((user) => readUserState(box, user)));
   const client = () => createAccountsClient({ url: box.accountsUrl });
 
   test(
     'has the expected accounts, keys, sessions, devices, refresh tokens, node assignments and records',
-    async () => expect(await findAll(people)).toEqual(people),
+    async () => expect(await findAll(users)).toEqual(users),
     STEP_MS,
   );
 
   test(
     'stays intact after a password change, an email verification and a restart',
     async () => {
-      const changing = people.find(({ session }) => session !== undefined);
-      const confirming = people.find(({ verified }) => !verified);
+      const changing = users.find(({ session }) => session !== undefined);
+      const confirming = users.find(({ verified }) => !verified);
       if (changing?.session === undefined || confirming === undefined)
         throw new Error('the fixture needs a signed-in user and an unverified user');
 
@@ -56,13 +64,13 @@ describe.each(RELEASES)('the data of %s', (release) => {
 
       await box.stop({ keepData: true });
       box = await startOn(data);
-      const others = people.filter((person) => person !== changing && person !== confirming);
+      const others = users.filter((user) => user !== changing && user !== confirming);
       expect(await findAll(others)).toEqual(others);
       expect(await findAccount(client(), confirming)).toMatchObject({ uid: confirming.uid, verified: true });
       const account = await findAccount(client(), { email, password: NEW_PASSWORD });
       expect(changing).toMatchObject({ ...account, password });
       const access = await findAccess(client(), changed?.sessionToken ?? '');
-      expect(changing).toMatchObject(await findPlace(box, { ...access, kB: account.kB ?? '' }));
+      expect(changing).toMatchObject(await findAssignment(box, { ...access, kB: account.kB ?? '' }));
     },
     STEP_MS,
   );
@@ -71,7 +79,7 @@ describe.each(RELEASES)('the data of %s', (release) => {
 describe.each(RELEASES.filter((release) => existsSync(fileOf(release, 'backup.tar.gz'))))(
   'the backup of %s',
   (release) => {
-    const people = peopleOf(release);
+    const users = usersOf(release);
     const backup = fileOf(release, 'backup.tar.gz');
     let data: DataCopy;
     let box: TestBox | undefined;
@@ -92,7 +100,7 @@ describe.each(RELEASES.filter((release) => existsSync(fileOf(release, 'backup.ta
       'passes verification',
       async () => {
         const { stdout } = await piclIdp(['backup', '--verify', backup, '--json']);
-        expect(JSON.parse(stdout)).toMatchObject({ accounts: people.length, unopenedAccounts: 0, hasRecords: true });
+        expect(JSON.parse(stdout)).toMatchObject({ accounts: users.length, unopenedAccounts: 0, hasRecords: true });
       },
       STEP_MS,
     );
@@ -102,7 +110,7 @@ describe.each(RELEASES.filter((release) => existsSync(fileOf(release, 'backup.ta
       async () => {
         const { running, report } = await restoreInto(data.folder);
         expect(report).toMatchObject({ accounts: 'kept', lostSecrets: [], warnings: [] });
-        for (const person of people) expect(await findPerson(running, person)).toEqual(person);
+        for (const user of users) expect(await readUserState(running, user)).toEqual(user);
       },
       STEP_MS,
     );
@@ -113,20 +121,20 @@ describe.each(RELEASES.filter((release) => existsSync(fileOf(release, 'backup.ta
         const { running, report } = await restoreInto(join(dirname(data.folder), 'new'));
         expect(report).toMatchObject({ accounts: 'restored', warnings: [] });
         const client = createAccountsClient({ url: running.accountsUrl });
-        for (const { session, refresh = '', device: _id, device_name: _name, ...expected } of people) {
+        for (const { session, refresh = '', device: _id, device_name: _name, ...expected } of users) {
           const account = await findAccount(client, expected);
           if (session === undefined) {
             expect(account).toEqual(expected);
             continue;
           }
           await expect(client.sessionStatus(session)).rejects.toMatchObject({ errno: 110 });
-          const refreshed = askOauth({ grant_type: 'refresh_token', refresh_token: refresh }, running);
+          const refreshed = requestOauthToken({ grant_type: 'refresh_token', refresh_token: refresh }, running);
           await expect(refreshed).rejects.toThrow(/the refresh_token grant failed/);
           const { sessionToken } = await client.login(expected);
           expect(await client.devices(sessionToken)).toEqual([]);
           const access = { ...(await findAccess(client, sessionToken)), kB: account.kB ?? '' };
-          const [place, records] = [await findPlace(running, access), await findRecords(running, access)];
-          expect({ ...account, rotated: access.rotated, ...place, records }).toEqual(expected);
+          const [assignment, records] = [await findAssignment(running, access), await findRecords(running, access)];
+          expect({ ...account, rotated: access.rotated, ...assignment, records }).toEqual(expected);
         }
       },
       STEP_MS,

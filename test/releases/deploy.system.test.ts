@@ -5,7 +5,7 @@
 
 import { afterAll, beforeAll, describe, test } from '@jest/globals';
 import { bearerFetch } from '../support/bearer-fetch.ts';
-import { liveWholeLife } from './life.ts';
+import { runAccountLifecycle } from './life.ts';
 import { RELEASES } from './released.ts';
 import { type Services, type Side, startServices } from './services.ts';
 
@@ -27,13 +27,13 @@ describe.each(DEPLOYS)('mixed services ($title)', ({ release, front }) => {
     await services?.stop();
   }, STEP_MS);
 
-  test("support an account's full lifecycle", () => liveWholeLife(services, fetch), STEP_MS);
+  test("support an account's full lifecycle", () => runAccountLifecycle(services, fetch), STEP_MS);
 
   // The released webheads do not support bearer authentication.
   if (front === 'today')
     test(
       'support the lifecycle with bearer authentication',
-      () => liveWholeLife(services, bearerFetch(fetch)),
+      () => runAccountLifecycle(services, bearerFetch(fetch)),
       STEP_MS,
     );
 
@@ -41,11 +41,11 @@ describe.each(DEPLOYS)('mixed services ($title)', ({ release, front }) => {
     'support the lifecycle when requests alternate between the webheads of both releases',
     async () => {
       let requests = 0;
-      const inTurn = (url: string, init: RequestInit) => {
+      const alternatingFetch = (url: string, init: RequestInit) => {
         requests += 1;
         return fetch(requests % 2 === 0 ? url : url.replace(services.accountsUrl, services.otherWebheadUrl), init);
       };
-      await liveWholeLife(services, inTurn as typeof fetch);
+      await runAccountLifecycle(services, alternatingFetch as typeof fetch);
     },
     STEP_MS,
   );

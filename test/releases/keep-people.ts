@@ -7,19 +7,19 @@ import { join } from 'node:path';
 import { createAccountsClient } from '../../app/client/client.ts';
 import { lastMailOf } from '../../tools/prove/services/mailbox.ts';
 import { startBox, type TestBox } from '../support/box.ts';
-import { findPerson, openRefresh, type Person } from './people.ts';
+import { type FixtureUser, obtainRefreshToken, readUserState } from './people.ts';
 
-const PEOPLE = 12;
+const USER_COUNT = 12;
 /** Below the ephemeral port range, so it should be free whenever the fixture is used. */
 const PORT = '29000';
 
 /** @param archive the file to which the data folder is written. @returns the users in it */
-export async function keepPeople(archive: string): Promise<readonly Person[]> {
+export async function createDataFixture(archive: string): Promise<readonly FixtureUser[]> {
   const parent = await mkdtemp(join(tmpdir(), 'picl-idp-kept-'));
   const box = await startBox({ dataFolder: join(parent, 'data'), parameters: ['--port', PORT] });
-  const people: Person[] = [];
+  const users: FixtureUser[] = [];
   try {
-    for (let number = 0; number < PEOPLE; number += 1) people.push(await makePerson(box, number));
+    for (let number = 0; number < USER_COUNT; number += 1) users.push(await createUser(box, number));
   } finally {
     await box.stop({ keepData: true });
   }
@@ -35,18 +35,18 @@ export async function keepPeople(archive: string): Promise<readonly Person[]> {
     'data',
   ]);
   await rm(parent, { recursive: true });
-  return people;
+  return users;
 }
 
 /** Creates a user. Every fourth user stays unverified. */
-async function makePerson(box: TestBox, number: number): Promise<Person> {
+async function createUser(box: TestBox, number: number): Promise<FixtureUser> {
   const client = createAccountsClient({ url: box.accountsUrl });
-  const person = { email: `Kept.${number}@example.org`, password: `pässword ${number}` };
-  const { uid, sessionToken: session } = await client.createAccount(person);
-  if (number % 4 === 3) return { ...person, uid, verified: false };
-  const { headers } = await lastMailOf(box.mailUrl, person.email);
+  const user = { email: `Kept.${number}@example.org`, password: `pässword ${number}` };
+  const { uid, sessionToken: session } = await client.createAccount(user);
+  if (number % 4 === 3) return { ...user, uid, verified: false };
+  const { headers } = await lastMailOf(box.mailUrl, user.email);
   await client.verifyEmail({ uid, code: headers['x-verify-code'] ?? '' });
   await client.putDevice(session, { name: `Laptop ${number} – ünïcode`, type: 'desktop' });
-  const refresh = await openRefresh(client, session, box);
-  return findPerson(box, { ...person, uid, verified: true, session, refresh });
+  const refresh = await obtainRefreshToken(client, session, box);
+  return readUserState(box, { ...user, uid, verified: true, session, refresh });
 }

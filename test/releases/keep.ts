@@ -10,17 +10,17 @@ import { openSqlite } from '../../app/storage/sql/dialect/sqlite.ts';
 import { pendingMigrations } from '../../app/storage/sql/migrate.ts';
 import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
 import { buildRelease } from '../../tools/release.ts';
-import { keepPeople } from './keep-people.ts';
-import { rolesToKeep } from './settings.ts';
+import { createDataFixture } from './keep-people.ts';
+import { rolesWithPlaceholders } from './settings.ts';
 
 const ENTRY_POINTS = ['webhead', 'stretcher', 'keysigner', 'dbwriter', 'tokenserver'];
-const BESIDE_THEM = ['package.json', 'release.json', 'pages'];
+const EXTRA_FILES = ['package.json', 'release.json', 'pages'];
 
 const [commit = ''] = process.argv.slice(2);
 if (!/^[0-9a-f]{7}$/.test(commit))
   throw new Error('expected the first seven characters of the commit hash as the argument');
-const kept = join(process.cwd(), 'test/releases', commit);
-mkdirSync(kept, { recursive: true });
+const fixtureFolder = join(process.cwd(), 'test/releases', commit);
+mkdirSync(fixtureFolder, { recursive: true });
 
 const { folder } = buildRelease({ root: process.cwd(), releases: join(process.cwd(), 'dist') });
 const bundle = execFileSync(
@@ -28,13 +28,16 @@ const bundle = execFileSync(
   [
     ...['--sort=name', '--owner=0', '--group=0', '--numeric-owner', '--mtime=@0', '-C', folder, '-c'],
     ...programsFrom(ENTRY_POINTS.map((name) => `${name}.js`)),
-    ...BESIDE_THEM,
+    ...EXTRA_FILES,
   ],
   { maxBuffer: 100_000_000 },
 );
-writeFileSync(join(kept, 'services.tar.gz'), execFileSync('gzip', ['-9n'], { input: bundle, maxBuffer: 100_000_000 }));
+writeFileSync(
+  join(fixtureFolder, 'services.tar.gz'),
+  execFileSync('gzip', ['-9n'], { input: bundle, maxBuffer: 100_000_000 }),
+);
 
-writeJson('settings.json', await rolesToKeep());
+writeJson('settings.json', await rolesWithPlaceholders());
 writeJson('reads.json', RELEASE_OF_SOURCES);
 const { database, close } = openSqlite({ file: ':memory:', readOnly: false });
 writeJson('schema.json', {
@@ -47,7 +50,8 @@ writeJson('schema.json', {
   })),
 });
 await close();
-if (!existsSync(join(kept, 'data.tar.gz'))) writeJson('expected.json', await keepPeople(join(kept, 'data.tar.gz')));
+if (!existsSync(join(fixtureFolder, 'data.tar.gz')))
+  writeJson('expected.json', await createDataFixture(join(fixtureFolder, 'data.tar.gz')));
 
 /** Returns the given entry points and every bundle file that they import. */
 function programsFrom(names: readonly string[]): readonly string[] {
@@ -61,5 +65,5 @@ function programsFrom(names: readonly string[]): readonly string[] {
 }
 
 function writeJson(name: string, content: unknown): void {
-  writeFileSync(join(kept, name), `${JSON.stringify(content, null, 2)}\n`);
+  writeFileSync(join(fixtureFolder, name), `${JSON.stringify(content, null, 2)}\n`);
 }

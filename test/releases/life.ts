@@ -5,7 +5,14 @@ import { expect } from '@jest/globals';
 import { makeBackedAssertion, makeBrowserIdKeyPair } from '../../app/client/browserid.ts';
 import { type AccountsClient, createAccountsClient } from '../../app/client/client.ts';
 import { lastMailOf } from '../../tools/prove/services/mailbox.ts';
-import { askOauth, findAccess, findAccount, findPlace, openRefresh, readPlace } from './people.ts';
+import {
+  findAccess,
+  findAccount,
+  findAssignment,
+  obtainRefreshToken,
+  readAssignment,
+  requestOauthToken,
+} from './people.ts';
 import type { Services } from './services.ts';
 
 const HOUR_MS = 3_600_000;
@@ -13,21 +20,21 @@ const SYNC = '/1.0/sync/1.5';
 const ERRNO = { unknownAccount: 102, wrongPassword: 103, invalidToken: 110 };
 
 /** @param fetch sends the requests to a webhead */
-export async function liveWholeLife(services: Services, fetch: typeof globalThis.fetch): Promise<void> {
+export async function runAccountLifecycle(services: Services, fetch: typeof globalThis.fetch): Promise<void> {
   const { accountsUrl, mailUrl } = services;
   const client = createAccountsClient({ url: accountsUrl, fetch });
   const email = `${randomBytes(6).toString('hex')}@example.org`;
   const codeOf = async (header: string, mails: number) =>
     (await lastMailOf(mailUrl, email, mails)).headers[header] ?? '';
 
-  const { uid, sessionToken, ...made } = await client.createAccount({ email, password: 'first', keys: true });
+  const { uid, sessionToken, ...created } = await client.createAccount({ email, password: 'first', keys: true });
   await client.verifyEmail({ uid, code: await codeOf('x-verify-code', 1) });
-  const keys = await client.fetchKeys({ keyFetchToken: '', ...made });
+  const keys = await client.fetchKeys({ keyFetchToken: '', ...created });
   const { id } = await client.putDevice(sessionToken, { name: 'Läptop', type: 'desktop' });
   expect(await client.devices(sessionToken)).toMatchObject([{ id, name: 'Läptop', isCurrentDevice: true }]);
-  const place = await placeOf(services, { client, sessionToken, kB: keys.kB });
-  expect(await placeByCertificate(services, { client, sessionToken, kB: keys.kB })).toEqual(place);
-  await liveWithTokens(services, { client, sessionToken, fetch });
+  const assignment = await assignmentByToken(services, { client, sessionToken, kB: keys.kB });
+  expect(await assignmentByCertificate(services, { client, sessionToken, kB: keys.kB })).toEqual(assignment);
+  await checkOauthTokens(services, { client, sessionToken, fetch });
 
   const passwords = { oldPassword: 'first', newPassword: 'second' };
   const changed = await client.changePassword({ email, ...passwords, sessionToken });
@@ -35,7 +42,7 @@ export async function liveWholeLife(services: Services, fetch: typeof globalThis
   await expect(client.login({ email, password: 'first' })).rejects.toMatchObject({ errno: ERRNO.wrongPassword });
   expect(await findAccount(client, { email, password: 'second' })).toMatchObject({ uid, ...keys });
   const withSession = { client, sessionToken: changed?.sessionToken ?? '', kB: keys.kB };
-  expect(await placeOf(services, withSession)).toEqual(place);
+  expect(await assignmentByToken(services, withSession)).toEqual(assignment);
 
   const { passwordForgotToken } = await client.sendForgotCode(email);
   const code = await codeOf('x-recovery-code', 4);
@@ -57,16 +64,16 @@ interface SignedIn {
 }
 
 /** Gets the node assignment with an access token, as current browsers do. Both releases' token servers must agree. */
-async function placeOf({ tokenServers }: Services, { client, sessionToken, kB }: SignedIn) {
+async function assignmentByToken({ tokenServers }: Services, { client, sessionToken, kB }: SignedIn) {
   const access = await findAccess(client, sessionToken);
-  const places = [];
-  for (const url of tokenServers) places.push(await findPlace({ tokensUrl: url + SYNC }, { ...access, kB }));
-  expect(places[1]).toEqual(places[0]);
-  return places[0];
+  const assignments = [];
+  for (const url of tokenServers) assignments.push(await findAssignment({ tokensUrl: url + SYNC }, { ...access, kB }));
+  expect(assignments[1]).toEqual(assignments[0]);
+  return assignments[0];
 }
 
 /** Gets the node assignment with a BrowserID assertion, as older browsers do. */
-async function placeByCertificate(
+async function assignmentByCertificate(
   { tokenServers, tokensOrigin: audience }: Services,
   { client, sessionToken, kB }: SignedIn,
 ) {
@@ -76,19 +83,19 @@ async function placeByCertificate(
   const assertion = await makeBackedAssertion(pair, { certificate, audience, expiresAt: Date.now() + HOUR_MS });
   const clientState = createHash('sha256').update(Buffer.from(kB, 'hex')).digest('hex').slice(0, 32);
   const headers = { authorization: `BrowserID ${assertion}`, 'x-client-state': clientState };
-  const places = [];
-  for (const url of tokenServers) places.push(await readPlace(url + SYNC, headers));
-  expect(places[1]).toEqual(places[0]);
-  return places[0];
+  const assignments = [];
+  for (const url of tokenServers) assignments.push(await readAssignment(url + SYNC, headers));
+  expect(assignments[1]).toEqual(assignments[0]);
+  return assignments[0];
 }
 
 /** Obtains an OAuth refresh token and exchanges it for an access token. */
-async function liveWithTokens(
+async function checkOauthTokens(
   { accountsUrl }: Services,
   { client, sessionToken, fetch }: Omit<SignedIn, 'kB'> & { fetch: typeof globalThis.fetch },
 ): Promise<void> {
-  const refresh = await openRefresh(client, sessionToken, { accountsUrl, fetch });
-  await askOauth({ grant_type: 'refresh_token', refresh_token: refresh }, { accountsUrl, fetch });
+  const refresh = await obtainRefreshToken(client, sessionToken, { accountsUrl, fetch });
+  await requestOauthToken({ grant_type: 'refresh_token', refresh_token: refresh }, { accountsUrl, fetch });
   const attached = await client.attachedClients(sessionToken);
   expect(attached.filter(({ refreshTokenId }) => refreshTokenId !== null)).toHaveLength(1);
 }

@@ -13,7 +13,7 @@ const TRIES_MAX = 10;
 const RETRY_MS = 1000;
 
 /** An entry of `expected.json`. Unverified users have none of the optional fields. */
-export interface Person {
+export interface FixtureUser {
   readonly email: string;
   readonly password: string;
   readonly verified: boolean;
@@ -41,8 +41,8 @@ type Records = Readonly<Record<string, readonly { readonly id: string }[]>>;
 type Urls = Pick<TestBox, 'accountsUrl' | 'tokensUrl'>;
 
 /** Reads a user's current state in the format of `expected.json`. @throws if any request is rejected */
-export async function findPerson(urls: Urls, person: Person): Promise<Person> {
-  const { email, password, session, refresh } = person;
+export async function readUserState(urls: Urls, user: FixtureUser): Promise<FixtureUser> {
+  const { email, password, session, refresh } = user;
   const client = createAccountsClient({ url: urls.accountsUrl });
   const found = await findAccount(client, { email, password });
   if (session === undefined || refresh === undefined) return found;
@@ -52,7 +52,10 @@ export async function findPerson(urls: Urls, person: Person): Promise<Person> {
   if (device?.isCurrentDevice !== true || others.length > 0)
     throw new Error(`expected ${email} to have only the current device`);
   const rotated = await findRotation(client, session);
-  const { access_token: accessToken } = await askOauth({ grant_type: 'refresh_token', refresh_token: refresh }, urls);
+  const { access_token: accessToken } = await requestOauthToken(
+    { grant_type: 'refresh_token', refresh_token: refresh },
+    urls,
+  );
   const access = { accessToken, kB: found.kB ?? '', rotated };
   return {
     ...found,
@@ -61,16 +64,16 @@ export async function findPerson(urls: Urls, person: Person): Promise<Person> {
     device_name: device.name,
     refresh,
     rotated,
-    ...(await findPlace(urls, access)),
-    ...(person.records === undefined ? {} : { records: await findRecords(urls, access) }),
+    ...(await findAssignment(urls, access)),
+    ...(user.records === undefined ? {} : { records: await findRecords(urls, access) }),
   };
 }
 
 /** Signs in and returns the account with its keys. */
 export async function findAccount(
   client: AccountsClient,
-  { email, password }: Pick<Person, 'email' | 'password'>,
-): Promise<Person> {
+  { email, password }: Pick<FixtureUser, 'email' | 'password'>,
+): Promise<FixtureUser> {
   const opened = await client.login({ email, password, keys: true });
   const { email: stored, verified } = await client.emailStatus(opened.sessionToken);
   const keys = verified ? await client.fetchKeys({ keyFetchToken: '', ...opened }) : {};
@@ -79,8 +82,8 @@ export async function findAccount(
 
 /** Gets a Sync access token and the key rotation timestamp for a session. */
 export async function findAccess(client: AccountsClient, session: string): Promise<SyncAccess> {
-  const asked = { clientId: FIREFOX, scope: SYNC_SCOPE };
-  const { access_token: accessToken } = await client.accessToken(session, asked);
+  const request = { clientId: FIREFOX, scope: SYNC_SCOPE };
+  const { access_token: accessToken } = await client.accessToken(session, request);
   return { accessToken, rotated: await findRotation(client, session) };
 }
 
@@ -96,13 +99,17 @@ async function findRotation(client: AccountsClient, session: string): Promise<nu
 }
 
 /** The server and fetch function for OAuth requests. */
-interface OauthWay {
+interface OauthTarget {
   readonly accountsUrl: string;
   readonly fetch?: typeof globalThis.fetch;
 }
 
 /** Runs Firefox's authorization code flow. @returns the refresh token */
-export async function openRefresh(client: AccountsClient, session: string, way: OauthWay): Promise<string> {
+export async function obtainRefreshToken(
+  client: AccountsClient,
+  session: string,
+  target: OauthTarget,
+): Promise<string> {
   const verifier = randomBytes(32).toString('base64url');
   const { code } = await client.authorize(session, {
     client_id: FIREFOX,
@@ -112,34 +119,34 @@ export async function openRefresh(client: AccountsClient, session: string, way: 
     code_challenge_method: 'S256',
     access_type: 'offline',
   });
-  const granted = await askOauth({ grant_type: 'authorization_code', code, code_verifier: verifier }, way);
+  const granted = await requestOauthToken({ grant_type: 'authorization_code', code, code_verifier: verifier }, target);
   return granted.refresh_token ?? '';
 }
 
 /** Exchanges a refresh token or an authorization code at the token endpoint. */
-export async function askOauth(
+export async function requestOauthToken(
   grant: Readonly<Record<string, string>>,
-  { accountsUrl, fetch = globalThis.fetch }: OauthWay,
+  { accountsUrl, fetch = globalThis.fetch }: OauthTarget,
 ): Promise<{ readonly access_token: string; readonly refresh_token?: string }> {
   const request = {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ client_id: FIREFOX, ...grant }),
   };
-  const answer = await patiently(() => fetch(`${accountsUrl}/v1/oauth/token`, request));
-  if (answer.status !== 200) throw new Error(`the ${grant['grant_type']} grant failed: ${await answer.text()}`);
-  return (await answer.json()) as { access_token: string };
+  const response = await withRetries(() => fetch(`${accountsUrl}/v1/oauth/token`, request));
+  if (response.status !== 200) throw new Error(`the ${grant['grant_type']} grant failed: ${await response.text()}`);
+  return (await response.json()) as { access_token: string };
 }
 
-type Place = Required<Pick<Person, 'sync_uid' | 'sync_node'>>;
+type Assignment = Required<Pick<FixtureUser, 'sync_uid' | 'sync_node'>>;
 
 /** Gets the user's node assignment from the token server. */
-export async function findPlace(
+export async function findAssignment(
   { tokensUrl }: Pick<Urls, 'tokensUrl'>,
   { accessToken, kB, rotated }: SyncAccess & { readonly kB: string },
-): Promise<Place> {
+): Promise<Assignment> {
   const { kid } = deriveSyncKey({ kB, keysChangedAt: rotated });
-  return readPlace(tokensUrl, { authorization: `Bearer ${accessToken}`, 'x-keyid': kid });
+  return readAssignment(tokensUrl, { authorization: `Bearer ${accessToken}`, 'x-keyid': kid });
 }
 
 /** Reads all of a user's collections from the assigned storage node. */
@@ -149,13 +156,13 @@ export async function findRecords(
 ): Promise<Records> {
   const { kid } = deriveSyncKey({ kB, keysChangedAt: rotated });
   const headers = { authorization: `Bearer ${accessToken}`, 'x-keyid': kid };
-  const response = await patiently(() => fetch(tokensUrl, { headers }));
+  const response = await withRetries(() => fetch(tokensUrl, { headers }));
   const token = (await response.json()) as ServiceToken & { api_endpoint: string };
   const read = async (path: string): Promise<unknown> => {
     const url = new URL(token.api_endpoint + path);
     const request = { method: 'GET', resource: url.pathname + url.search, host: url.hostname, port: Number(url.port) };
     const authorization = authorizationOf(token, { ...request, ts: Math.floor(Date.now() / 1000) });
-    const stored = await patiently(() => fetch(url, { headers: { authorization } }));
+    const stored = await withRetries(() => fetch(url, { headers: { authorization } }));
     if (stored.status !== 200) throw new Error(`${path}: status ${stored.status}`);
     return stored.json();
   };
@@ -167,19 +174,22 @@ export async function findRecords(
   return records;
 }
 
-export async function readPlace(tokensUrl: string, headers: Readonly<Record<string, string>>): Promise<Place> {
-  const answer = await patiently(() => fetch(tokensUrl, { headers }));
-  const place = (await answer.json()) as { uid?: number; api_endpoint?: string };
-  if (place.uid === undefined || place.api_endpoint === undefined)
-    throw new Error(`the response has no Sync token: ${JSON.stringify(place)}`);
-  return { sync_uid: place.uid, sync_node: place.api_endpoint };
+export async function readAssignment(
+  tokensUrl: string,
+  headers: Readonly<Record<string, string>>,
+): Promise<Assignment> {
+  const response = await withRetries(() => fetch(tokensUrl, { headers }));
+  const assignment = (await response.json()) as { uid?: number; api_endpoint?: string };
+  if (assignment.uid === undefined || assignment.api_endpoint === undefined)
+    throw new Error(`the response has no Sync token: ${JSON.stringify(assignment)}`);
+  return { sync_uid: assignment.uid, sync_node: assignment.api_endpoint };
 }
 
 /** Retries on 503, which a busy host may return. */
-async function patiently(ask: () => Promise<Response>): Promise<Response> {
+async function withRetries(send: () => Promise<Response>): Promise<Response> {
   for (let tries = 1; ; tries += 1) {
-    const answer = await ask();
-    if (answer.status !== 503 || tries === TRIES_MAX) return answer;
+    const response = await send();
+    if (response.status !== 503 || tries === TRIES_MAX) return response;
     await wait(RETRY_MS);
   }
 }

@@ -10,7 +10,7 @@ import { startBox, type TestBox } from '../support/box.ts';
 import { fileOf, unpack } from './released.ts';
 
 /** A connection that happened to use the port keeps it in TIME_WAIT for a minute. */
-const PORT_MS_MAX = 90_000;
+const PORT_TIMEOUT_MS = 90_000;
 
 export interface DataCopy {
   readonly folder: string;
@@ -24,13 +24,13 @@ export async function copyData(release: string): Promise<DataCopy> {
   const parent = await mkdtemp(join(tmpdir(), 'picl-idp-released-'));
   unpack(fileOf(release, 'data.tar.gz'), parent);
   const folder = join(parent, 'data');
-  useSessionsNow(join(folder, 'accounts.sqlite'));
+  touchSessions(join(folder, 'accounts.sqlite'));
   const { accountsUrl } = JSON.parse(readFileSync(join(folder, 'operators.json'), 'utf8'));
   return { folder, port: Number(new URL(accountsUrl).port), remove: () => rm(parent, { recursive: true }) };
 }
 
 /** Refresh tokens and sessions without a device expire after four weeks of inactivity. */
-function useSessionsNow(file: string): void {
+function touchSessions(file: string): void {
   const sqlite = new DatabaseSync(file);
   sqlite.prepare('UPDATE sessions SET lastAccessAt = ?').run(Date.now());
   sqlite.close();
@@ -38,7 +38,7 @@ function useSessionsNow(file: string): void {
 
 /** Starts the current box on the release's original port. */
 export async function startOn({ folder, port }: DataCopy): Promise<TestBox> {
-  const deadline = Date.now() + PORT_MS_MAX;
+  const deadline = Date.now() + PORT_TIMEOUT_MS;
   for (;;) {
     try {
       await findPorts({ port });

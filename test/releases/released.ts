@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RecordedMigration } from '../../app/storage/cassandra/schema-version.ts';
 import type { RecordedRelease } from '../../regions/schema.ts';
-import type { Person } from './people.ts';
+import type { FixtureUser } from './people.ts';
 
 const FOLDER = join(process.cwd(), 'test/releases');
 
@@ -18,7 +18,7 @@ export const fileOf = (release: string, name: string): string => join(FOLDER, re
 const readJson = (release: string, name: string) => JSON.parse(readFileSync(fileOf(release, name), 'utf8'));
 
 /** The release's users and their expected state. */
-export const peopleOf = (release: string): readonly Person[] => readJson(release, 'expected.json');
+export const usersOf = (release: string): readonly FixtureUser[] => readJson(release, 'expected.json');
 
 /** The release's SQLite and Cassandra migrations. */
 export const schemaOf = (

@@ -18,7 +18,7 @@ beforeAll(async () => {
 afterAll(() => rm(folder, { recursive: true }));
 
 /** Migrates a file to the current schema. @returns the migrations that ran, the resulting DDL and the seeded rows */
-async function schemaToday(file: string) {
+async function migrateAndDump(file: string) {
   const { database, close } = openSqlite({ file, readOnly: false });
   const steps = await migrateToLatest(database);
   await close();
@@ -54,8 +54,8 @@ describe.each(RELEASES)('the schema of %s', (release) => {
   test('SQLite: an upgraded database has the same schema as a new one', async () => {
     await mkdir(join(folder, release));
     unpack(fileOf(release, 'data.tar.gz'), join(folder, release));
-    const old = await schemaToday(join(folder, release, 'data/accounts.sqlite'));
-    const fresh = await schemaToday(join(folder, `new-since-${release}.sqlite`));
+    const old = await migrateAndDump(join(folder, release, 'data/accounts.sqlite'));
+    const fresh = await migrateAndDump(join(folder, `new-since-${release}.sqlite`));
     expect(fresh.steps).toEqual([...released.embedded, ...old.steps]);
     expect(old.made).toEqual(fresh.made);
   });

@@ -13,9 +13,9 @@ import { migrateToLatest } from '../../app/storage/sql/migrate.ts';
 import { buildRelease } from '../../tools/release.ts';
 import { memoryTmpdir } from '../support/memory-tmpdir.ts';
 import { fileOf, schemaOf, unpack } from './released.ts';
-import { rolesOf, rolesOfToday, type Site } from './settings.ts';
+import { currentRoles, rolesOf, type Site } from './settings.ts';
 
-const READY_MS_MAX = 60_000;
+const READY_TIMEOUT_MS = 60_000;
 
 export type Side = 'today' | 'released';
 
@@ -58,7 +58,7 @@ export async function startServices({ release, front }: { release: string; front
     dataFolder: join(parent, 'data'),
     program: programs[side],
   });
-  const roles = { today: await rolesOfToday(site('today')), released: rolesOf(release, site('released')) };
+  const roles = { today: await currentRoles(site('today')), released: rolesOf(release, site('released')) };
   await makeStore(join(parent, 'data/accounts.sqlite'), back === 'released' ? schemaOf(release).embedded : undefined);
 
   const children: ChildProcess[] = [];
@@ -69,7 +69,7 @@ export async function startServices({ release, front }: { release: string; front
     const output = (stream: NodeJS.ReadableStream) => void stream.on('data', (text) => logs.push(String(text)));
     const child = forkRole({ ...role, program: join(programs[side], `${name}.js`), output });
     children.push(child);
-    await serving(role, child).catch((cause) => {
+    await waitUntilReady(role, child).catch((cause) => {
       throw new Error(`${name} (${side}) failed to start:\n${logs.join('')}`, { cause });
     });
   };
@@ -114,12 +114,12 @@ async function makeStore(file: string, known: readonly string[] | undefined): Pr
   sqlite.close();
 }
 
-async function serving({ heartbeatUrl }: Role, child: ChildProcess): Promise<void> {
-  const deadline = Date.now() + READY_MS_MAX;
+async function waitUntilReady({ heartbeatUrl }: Role, child: ChildProcess): Promise<void> {
+  const deadline = Date.now() + READY_TIMEOUT_MS;
   for (;;) {
-    const answer = await fetch(heartbeatUrl, { headers: { connection: 'close' } }).catch(() => undefined);
-    if (answer?.status === 200) return;
-    if (child.exitCode !== null || Date.now() > deadline) throw new Error(`${answer?.status ?? 'no response'}`);
+    const response = await fetch(heartbeatUrl, { headers: { connection: 'close' } }).catch(() => undefined);
+    if (response?.status === 200) return;
+    if (child.exitCode !== null || Date.now() > deadline) throw new Error(`${response?.status ?? 'no response'}`);
     await wait(50);
   }
 }

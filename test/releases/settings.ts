@@ -8,7 +8,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { readBoxConfig } from '../../app/box/config.ts';
-import { openDataFolder, secureStorageNode } from '../../app/box/data-folder.ts';
+import { ensureStorageNodeSecret, openDataFolder } from '../../app/box/data-folder.ts';
 import { storageNodeOf } from '../../app/box/own-storage.ts';
 import { type BoxPorts, planBox, type Role } from '../../app/box/roles.ts';
 import { fileOf } from './released.ts';
@@ -24,7 +24,7 @@ export interface Site {
 }
 
 /** Plans the current commit's roles, and creates any missing secrets. */
-export async function rolesOfToday({ ports, publicPorts, dataFolder, program }: Site): Promise<readonly Role[]> {
+export async function currentRoles({ ports, publicPorts, dataFolder, program }: Site): Promise<readonly Role[]> {
   const config = readBoxConfig({
     BOX_PORT: '0',
     BOX_MAIL_PORT: '0',
@@ -36,7 +36,7 @@ export async function rolesOfToday({ ports, publicPorts, dataFolder, program }: 
     BOX_PROCESSES: '1',
   });
   const data = await openDataFolder(dataFolder);
-  await secureStorageNode(data, storageNodeOf(config, ports.syncstorage));
+  await ensureStorageNodeSecret(data, storageNodeOf(config, ports.syncstorage));
   data.release();
   return planBox(config, { ports, data, release: program, ring: undefined }).roles;
 }
@@ -44,11 +44,13 @@ export async function rolesOfToday({ ports, publicPorts, dataFolder, program }: 
 /** Loads a release's recorded roles and fills in their placeholders. */
 export function rolesOf(release: string, site: Site): readonly Role[] {
   const text = readFileSync(fileOf(release, 'settings.json'), 'utf8');
-  return JSON.parse(wordsOf(site).reduce((filled, [word, value]) => filled.replaceAll(word, value), text));
+  return JSON.parse(
+    placeholdersOf(site).reduce((filled, [placeholder, value]) => filled.replaceAll(placeholder, value), text),
+  );
 }
 
 /** Returns the current commit's roles with placeholders for ports and folders. */
-export async function rolesToKeep(): Promise<readonly Role[]> {
+export async function rolesWithPlaceholders(): Promise<readonly Role[]> {
   const dataFolder = await mkdtemp(join(tmpdir(), 'picl-idp-settings-'));
   // These numbers do not occur in any other setting, so they can be replaced as text.
   const ports = {
@@ -66,12 +68,14 @@ export async function rolesToKeep(): Promise<readonly Role[]> {
     dataFolder,
     program: '/program-of-the-release',
   };
-  const text = JSON.stringify(await rolesOfToday(site));
+  const text = JSON.stringify(await currentRoles(site));
   await rm(dataFolder, { recursive: true });
-  return JSON.parse(wordsOf(site).reduce((kept, [word, value]) => kept.replaceAll(value, word), text));
+  return JSON.parse(
+    placeholdersOf(site).reduce((kept, [placeholder, value]) => kept.replaceAll(value, placeholder), text),
+  );
 }
 
-function wordsOf({ ports, publicPorts, dataFolder, program }: Site): readonly (readonly [string, string])[] {
+function placeholdersOf({ ports, publicPorts, dataFolder, program }: Site): readonly (readonly [string, string])[] {
   return (
     Object.entries({
       ...ports,

@@ -45,21 +45,21 @@ describe.each(RELEASES)('release %s', (release) => {
   afterAll(() => rmSync(folder, { recursive: true }));
 
   /** Adds an unknown setting, which makes the service list all configuration errors and exit without starting. */
-  const faultsOf = (role: string, settings: Readonly<Record<string, string>>) => {
-    const stranger = `${role.toUpperCase()}_OF_NO_RELEASE`;
-    const env = { PATH: process.env['PATH'], ...settings, [stranger]: '1' };
+  const configErrorsOf = (role: string, settings: Readonly<Record<string, string>>) => {
+    const unknownName = `${role.toUpperCase()}_OF_NO_RELEASE`;
+    const env = { PATH: process.env['PATH'], ...settings, [unknownName]: '1' };
     const { status, stderr } = spawnSync(process.execPath, [join(folder, `${role}.js`)], { env, encoding: 'utf8' });
     expect(status).toBe(EXIT_CONFIG);
-    const [, ...faults] = stderr.trimEnd().split('\n');
-    return faults.map((line) => line.trim()).filter((line) => line !== `${stranger}: is no setting`);
+    const [, ...errors] = stderr.trimEnd().split('\n');
+    return errors.map((line) => line.trim()).filter((line) => line !== `${unknownName}: is no setting`);
   };
 
   test.each(PLANS)('the $title accepts its settings', ({ plan }) =>
-    expect(faultsOf(plan.role, selectedFor(plan, release))).toEqual([]),
+    expect(configErrorsOf(plan.role, selectedFor(plan, release))).toEqual([]),
   );
 
   test('the webhead reports a missing setting', () => {
     const { WEBHEAD_PAGES_FOLDER: _, ...others } = selectedFor(webheadPlan(PROD, REGION), release);
-    expect(faultsOf('webhead', others)).toEqual(['WEBHEAD_PAGES_FOLDER: is missing, allowed: an absolute path']);
+    expect(configErrorsOf('webhead', others)).toEqual(['WEBHEAD_PAGES_FOLDER: is missing, allowed: an absolute path']);
   });
 });

@@ -5,13 +5,13 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { type AssembledStack, stacksOf } from '../../operator/assembly.ts';
 import { sharedStacks } from '../topology/support/assembly.ts';
-import { changedStacks, idOf, retellMachine } from '../topology/support/changed.ts';
+import { changedStacks, editUserData, idOf } from '../topology/support/changed.ts';
 import { type CHANGED, OAUTH_CLIENT } from './support/changes.ts';
-import { NO_SOURCES, ONE_FILE, partsOf, reviewText } from './support/review-text.ts';
+import { NO_SOURCES, ONE_FILE, reviewText, sectionsOf } from './support/review-text.ts';
 
 const NOTHING_LOST = 'Nothing is permanently lost. Compared with `453fd66f0a1b`.';
 const ROLLED = 'The deploy replaces them a few at a time without reducing capacity.';
-const LOOK = '# check the dashboard picl-idp-prod: requests succeed, and no alarm fires';
+const CHECK_DASHBOARD = '# check the dashboard picl-idp-prod: requests succeed, and no alarm fires';
 const PROD = stacksOf(sharedStacks(), 'prod');
 const LOADTEST = stacksOf(sharedStacks(), 'loadtest');
 const OUTPUT_BYTES_MAX = 64_000_000;
@@ -43,16 +43,16 @@ test('matches the example in docs/review.md: larger webheads and smaller Cassand
 });
 
 test('reports the capacity, quota and cost of a larger Auto Scaling group', () => {
-  const parts = partsOf(reviewText(PROD, SYNTHESIZED.moreWebheads));
-  expect(parts['verdict']).toEqual([NOTHING_LOST]);
-  expect(parts['Instances']).toEqual([
+  const sections = sectionsOf(reviewText(PROD, SYNTHESIZED.moreWebheads));
+  expect(sections['verdict']).toEqual([NOTHING_LOST]);
+  expect(sections['Instances']).toEqual([
     '- **webhead** (prod, both regions): at least 3 -> 6 instances, at most 9 -> 12 instances.',
   ]);
-  expect(parts['May fail']).toEqual([
+  expect(sections['May fail']).toEqual([
     "- prod, both regions: Instances may need up to 70 vCPUs per region (previously 64). Check the account's EC2 quota with `npx picl-idp doctor prod`.",
   ]);
-  expect(parts['Monthly cost']?.at(-1)).toBe('| webheads: 6 c7g.large -> 12 c7g.large | 336 $ | 672 $ | +336 $ |');
-  expect(parts['How to deploy it']).toEqual([
+  expect(sections['Monthly cost']?.at(-1)).toBe('| webheads: 6 c7g.large -> 12 c7g.large | 336 $ | 672 $ | +336 $ |');
+  expect(sections['How to deploy it']).toEqual([
     '```sh',
     'npm run synth',
     "npx cdk diff 'prod-*'",
@@ -64,21 +64,21 @@ test('reports the capacity, quota and cost of a larger Auto Scaling group', () =
 
 describe('Availability Zones', () => {
   test('adding one spreads instances to it and is not rejected', () => {
-    const parts = partsOf(reviewText(LOADTEST, SYNTHESIZED.moreZones));
-    expect(parts['verdict']).toEqual([NOTHING_LOST]);
-    expect(parts['Instances']).toEqual([
+    const sections = sectionsOf(reviewText(LOADTEST, SYNTHESIZED.moreZones));
+    expect(sections['verdict']).toEqual([NOTHING_LOST]);
+    expect(sections['Instances']).toEqual([
       '- **dbwriter, generator, keysigner, mail-sink, tokenserver, webhead** (loadtest, us-east-1): also in us-east-1d.',
     ]);
-    expect(parts).not.toHaveProperty('Rejected by AWS');
+    expect(sections).not.toHaveProperty('Rejected by AWS');
   });
 
   test('removing one first deploys the stacks that use its subnets', () => {
-    const parts = partsOf(reviewText(SYNTHESIZED.moreZones, LOADTEST));
-    expect(parts['Rejected by AWS']).toHaveLength(1);
-    expect(parts['Rejected by AWS']?.[0]).toMatch(
+    const sections = sectionsOf(reviewText(SYNTHESIZED.moreZones, LOADTEST));
+    expect(sections['Rejected by AWS']).toHaveLength(1);
+    expect(sections['Rejected by AWS']?.[0]).toMatch(
       /^- \*\*stack `network`\*\* \(loadtest, us-east-1\): removes an export that stacks .*`services`.* import\. .* The steps below avoid this\.$/,
     );
-    const deploys = parts['How to deploy it']?.filter((line) => line.startsWith('npx cdk deploy'));
+    const deploys = sections['How to deploy it']?.filter((line) => line.startsWith('npx cdk deploy'));
     expect(deploys).toHaveLength(2);
     expect(deploys?.[0]).toContain(' loadtest-us-east-1-services');
     expect(deploys?.[1]).toBe('npx cdk deploy --exclusively loadtest-us-east-1-network');
@@ -86,43 +86,43 @@ describe('Availability Zones', () => {
 });
 
 test('rejects reordered regions, which would move singleton resources', () => {
-  const parts = partsOf(reviewText(PROD, SYNTHESIZED.otherOrder));
-  expect(parts['verdict']?.[0]).toMatch(
+  const sections = sectionsOf(reviewText(PROD, SYNTHESIZED.otherOrder));
+  expect(sections['verdict']?.[0]).toMatch(
     /^\*\*This cannot be deployed to prod: AWS will reject it\.\*\* \*\*Stateful resources are permanently lost/,
   );
-  expect(parts['Rejected by AWS']?.[0]).toMatch(
+  expect(sections['Rejected by AWS']?.[0]).toMatch(
     /^- \*\*SecretsManager Secret .* and \d+ more\*\* \(prod, us-west-2\): reuses a name from `prod-us-east-1-secrets`\. .* Keep us-east-1 as the first region/,
   );
-  expect(parts['How to deploy it']).toEqual([
+  expect(sections['How to deploy it']).toEqual([
     'Fix the changes that cannot be deployed, then run `npm run review` again.',
   ]);
 });
 
 test('a new service AMI replaces service instances region by region, but no Cassandra node', () => {
   const text = JSON.stringify(PROD).replace(/ami-0000000000000a([ef])01/g, 'ami-0aaaaaaaaaaaaaa$101');
-  const parts = partsOf(reviewText(PROD, JSON.parse(text)));
-  expect(parts['Instances']).toEqual([
+  const sections = sectionsOf(reviewText(PROD, JSON.parse(text)));
+  expect(sections['Instances']).toEqual([
     '- **log-router-1, log-router-2** (prod, both regions): new AMI. The deploy terminates each instance before it launches the replacement.',
     `- **dbwriter, keysigner, tokenserver, webhead** (prod, both regions): new AMI. ${ROLLED}`,
   ]);
-  expect(parts['How to deploy it']?.slice(4, -1)).toEqual([
+  expect(sections['How to deploy it']?.slice(4, -1)).toEqual([
     'npx cdk deploy prod-us-east-1-logs prod-us-east-1-services',
-    LOOK,
+    CHECK_DASHBOARD,
     'npx cdk deploy prod-us-west-2-logs prod-us-west-2-services',
-    LOOK,
+    CHECK_DASHBOARD,
   ]);
 });
 
 test('resizing a Cassandra node grows its volume in place and requires ring roll', () => {
-  const parts = partsOf(reviewText(PROD, prodWith('data', SYNTHESIZED.oneInEachLayer)));
-  expect(parts['May fail']).toEqual([
+  const sections = sectionsOf(reviewText(PROD, prodWith('data', SYNTHESIZED.oneInEachLayer)));
+  expect(sections['May fail']).toEqual([
     '- prod, both regions: The volumes of ring-1 … ring-6 are modified in place. EC2 rejects this if a volume was modified within the last six hours.',
   ]);
-  expect(parts['Instances']).toEqual([
+  expect(sections['Instances']).toEqual([
     '- **ring-1 … ring-6** (prod, both regions): m7g.xlarge -> r7g.xlarge. A deploy never restarts a Cassandra node: the change takes effect when an operator runs the `picl-idp ring` command below.',
   ]);
-  expect(parts['Also changed']).toEqual(['- EC2 Volume ring-1 … ring-6 (prod, both regions): Size 200 -> 400']);
-  expect(parts['How to deploy it']?.slice(-3, -1)).toEqual([
+  expect(sections['Also changed']).toEqual(['- EC2 Volume ring-1 … ring-6 (prod, both regions): Size 200 -> 400']);
+  expect(sections['How to deploy it']?.slice(-3, -1)).toEqual([
     'npx picl-idp ring roll prod',
     '# this replaces the instances of ring-1 … ring-6, one at a time',
   ]);
@@ -130,66 +130,66 @@ test('resizing a Cassandra node grows its volume in place and requires ring roll
 
 test('reports a changed setting by name', () => {
   const after = changedStacks(PROD, 'prod-us-east-1-services', (template) =>
-    retellMachine(template, 'prod keysigner', { from: 'KEYSIGNER_PORT=8443', to: 'KEYSIGNER_PORT=8444' }),
+    editUserData(template, 'prod keysigner', { from: 'KEYSIGNER_PORT=8443', to: 'KEYSIGNER_PORT=8444' }),
   );
-  const parts = partsOf(reviewText(PROD, after));
-  expect(parts['Instance settings']).toEqual(['- keysigner: KEYSIGNER_PORT 8443 -> 8444 (prod, us-east-1)']);
-  expect(Object.keys(parts)).toEqual(['verdict', 'Instances', 'Instance settings', 'How to deploy it']);
+  const sections = sectionsOf(reviewText(PROD, after));
+  expect(sections['Instance settings']).toEqual(['- keysigner: KEYSIGNER_PORT 8443 -> 8444 (prod, us-east-1)']);
+  expect(Object.keys(sections)).toEqual(['verdict', 'Instances', 'Instance settings', 'How to deploy it']);
 });
 
 test('reports a new OAuth client', () => {
-  const parts = partsOf(reviewText(PROD, prodWith('services', SYNTHESIZED.oneInEachLayer)));
-  expect(parts['Instance settings']).toEqual([
+  const sections = sectionsOf(reviewText(PROD, prodWith('services', SYNTHESIZED.oneInEachLayer)));
+  expect(sections['Instance settings']).toEqual([
     `- webhead: WEBHEAD_OAUTH_CLIENTS is new: \`${JSON.stringify([OAUTH_CLIENT])}\` (prod, both regions)`,
   ]);
 });
 
 test('a new alarm email address must confirm its subscription', () => {
-  const parts = partsOf(reviewText(PROD, prodWith('monitoring', SYNTHESIZED.oneInEachLayer)));
-  expect(parts['verdict']).toEqual([NOTHING_LOST]);
-  expect(parts).not.toHaveProperty('Rejected by AWS');
-  expect(parts['Lost or replaced']).toEqual([
+  const sections = sectionsOf(reviewText(PROD, prodWith('monitoring', SYNTHESIZED.oneInEachLayer)));
+  expect(sections['verdict']).toEqual([NOTHING_LOST]);
+  expect(sections).not.toHaveProperty('Rejected by AWS');
+  expect(sections['Lost or replaced']).toEqual([
     '- 3 SNS Subscription, 1 Budgets Budget (prod, all regions): replaced. Nothing is lost.',
   ]);
-  expect(parts['How to deploy it']?.at(-2)).toBe(
+  expect(sections['How to deploy it']?.at(-2)).toBe(
     '# oncall@example.org gets a confirmation email from AWS for each region, and receives no alarms until it is confirmed',
   );
 });
 
 test('a new public DNS name requires recreating the monitoring stacks, which import its certificates', () => {
-  const parts = partsOf(reviewText(PROD, SYNTHESIZED.otherName));
-  expect(parts['verdict']?.[0]).toMatch(
+  const sections = sectionsOf(reviewText(PROD, SYNTHESIZED.otherName));
+  expect(sections['verdict']?.[0]).toMatch(
     /^\*\*AWS will reject this change unless you follow the steps below\.\*\* \*\*Stateful resources are permanently lost/,
   );
-  expect(parts['Lost or replaced']?.[0]).toBe(
+  expect(sections['Lost or replaced']?.[0]).toBe(
     '- **Route53 RecordSet accounts.idp.example.org, us-east-1.accounts.idp.example.org, us-west-2.accounts.idp.example.org** (prod, both regions): replaced, because of Name. Lost: access for clients that use this DNS name.',
   );
-  expect(parts['Rejected by AWS']).toEqual([
+  expect(sections['Rejected by AWS']).toEqual([
     '- **stack `services`** (prod, both regions): replaces an export that stack `monitoring` imports. CloudFormation cannot update an export while a deployed stack imports it. The steps below avoid this.',
   ]);
-  expect(parts['Instance settings']).toContain(
+  expect(sections['Instance settings']).toContain(
     '- keysigner: KEYSIGNER_ISSUER https://accounts.idp.example.org -> https://login.idp.example.org (prod, both regions)',
   );
-  expectInOrder(parts['How to deploy it'], [
+  expectInOrder(sections['How to deploy it'], [
     /delete-stack .* prod-us-west-2-monitoring$/,
     /^npx cdk deploy .*prod-us-west-2-monitoring/,
   ]);
 });
 
 test('deletes a removed generators stack after deploying its importers and before removing its subnets', () => {
-  const parts = partsOf(reviewText(LOADTEST, SYNTHESIZED.noGenerators));
-  expect(parts['Rejected by AWS']?.[0]).toMatch(
+  const sections = sectionsOf(reviewText(LOADTEST, SYNTHESIZED.noGenerators));
+  expect(sections['Rejected by AWS']?.[0]).toMatch(
     /^- \*\*stack `network`\*\* \(loadtest, us-east-1\): removes an export that/,
   );
-  expect(parts['Instances']).toContain('- **generator, mail-sink** (loadtest, us-east-1): removed.');
-  expect(parts['Instance settings']).toContain(
+  expect(sections['Instances']).toContain('- **generator, mail-sink** (loadtest, us-east-1): removed.');
+  expect(sections['Instance settings']).toContain(
     '- dbwriter: DBWRITER_MAIL_TRANSPORT smtp -> ses (loadtest, both regions)',
   );
-  expect(parts['Network access']).toContain(
+  expect(sections['Network access']).toContain(
     '- generator machines -> mail balancer, port 8025: generators read the mails of their users (loadtest: us-east-1)',
   );
-  expect(parts['IAM permissions']).toContain('- generators is gone (loadtest, us-east-1)');
-  expectInOrder(parts['How to deploy it'], [
+  expect(sections['IAM permissions']).toContain('- generators is gone (loadtest, us-east-1)');
+  expectInOrder(sections['How to deploy it'], [
     /^npx cdk deploy .*-services/,
     /delete-stack .* loadtest-us-east-1-generators$/,
     /^npx cdk deploy --exclusively loadtest-us-east-1-network$/,
@@ -197,11 +197,11 @@ test('deletes a removed generators stack after deploying its importers and befor
 });
 
 test('switching to recorded images replaces the instances before deleting the images stack', () => {
-  const parts = partsOf(reviewText(LOADTEST, SYNTHESIZED.recordedImages));
-  expect(parts['Instances']?.join('\n')).toMatch(
+  const sections = sectionsOf(reviewText(LOADTEST, SYNTHESIZED.recordedImages));
+  expect(sections['Instances']?.join('\n')).toMatch(
     /webhead\*\* \(loadtest, both regions\): new AMI.* The deploy replaces/,
   );
-  expectInOrder(parts['How to deploy it'], [
+  expectInOrder(sections['How to deploy it'], [
     /^npx cdk deploy .*-services/,
     /delete-stack .* loadtest-us-east-1-images$/,
     /^npx cdk deploy .*-network/,
@@ -209,9 +209,9 @@ test('switching to recorded images replaces the instances before deleting the im
 });
 
 function expectInOrder(lines: readonly string[] = [], patterns: readonly RegExp[]): void {
-  const places = patterns.map((pattern) => lines.findIndex((line) => pattern.test(line)));
-  expect(places).not.toContain(-1);
-  expect(places).toEqual(places.toSorted((left, right) => left - right));
+  const indexes = patterns.map((pattern) => lines.findIndex((line) => pattern.test(line)));
+  expect(indexes).not.toContain(-1);
+  expect(indexes).toEqual(indexes.toSorted((left, right) => left - right));
 }
 
 test('reports a removed resource with a Retain policy as left behind, not lost', () => {
@@ -221,8 +221,8 @@ test('reports a removed resource with a Retain policy as left behind, not lost',
       delete template.Resources[idOf(template, 'AWS::SecretsManager::Secret', 'picl-idp/prod/idp-key-set')];
     }),
   );
-  expect(partsOf(text)['verdict']).toEqual([NOTHING_LOST]);
-  expect(partsOf(text)['Lost or replaced']).toEqual([
+  expect(sectionsOf(text)['verdict']).toEqual([NOTHING_LOST]);
+  expect(sectionsOf(text)['Lost or replaced']).toEqual([
     '- **SecretsManager Secret picl-idp/prod/idp-key-set** (prod, us-east-1): left behind. It stays in the account with its data, is billed until you delete it, and its name may conflict with a later deploy.',
   ]);
 });
@@ -239,7 +239,7 @@ describe("a setting's default", () => {
     const release = (level: string | undefined) => () =>
       level === undefined ? {} : { settings: { webhead: { WEBHEAD_LOG_LEVEL: { default: level } } } };
     const releases = { before: release(before), after: release(after) };
-    return partsOf(reviewText(all, all, { ...NO_SOURCES, programs: ONE_FILE, releases }))['Instance settings'];
+    return sectionsOf(reviewText(all, all, { ...NO_SOURCES, programs: ONE_FILE, releases }))['Instance settings'];
   };
 
   test('is reported when it changes, even though no template does', () => {
@@ -256,7 +256,7 @@ describe("a setting's default", () => {
 
 test('a changed deploy policy is uploaded first', () => {
   const sources = { ...NO_SOURCES, isDeployPolicyChanged: true };
-  expect(partsOf(reviewText(PROD, SYNTHESIZED.moreWebheads, sources))['How to deploy it']?.slice(0, 3)).toEqual([
+  expect(sectionsOf(reviewText(PROD, SYNTHESIZED.moreWebheads, sources))['How to deploy it']?.slice(0, 3)).toEqual([
     '```sh',
     'aws iam create-policy-version --policy-arn arn:aws:iam::333333333333:policy/picl-idp-deploy --set-as-default --policy-document file://docs/deploy-policy.json',
     'npm run synth',

@@ -6,12 +6,12 @@ import type { Comparison } from '../../tools/guard/compare.ts';
 import { parseSnapshots, snapshotsOf } from '../../tools/guard/snapshot.ts';
 import { stacksBefore } from '../../tools/guard/two-times.ts';
 import { reviewedEnvironments } from '../../tools/review/environments.ts';
-import { machineChanges } from '../../tools/review/machines.ts';
+import { instanceChanges } from '../../tools/review/machines.ts';
 import { otherChanges } from '../../tools/review/others.ts';
 import { permissionChanges } from '../../tools/review/permissions.ts';
 import { sharedStacks } from '../topology/support/assembly.ts';
-import { changedStacks, resourceIn, retellMachine } from '../topology/support/changed.ts';
-import { NO_SOURCES, partsOf, reviewText } from './support/review-text.ts';
+import { changedStacks, editUserData, resourceIn } from '../topology/support/changed.ts';
+import { NO_SOURCES, reviewText, sectionsOf } from './support/review-text.ts';
 
 const ALL = sharedStacks();
 const DEV = stacksOf(ALL, 'dev');
@@ -57,7 +57,7 @@ function linesAbout(before: readonly AssembledStack[], stack: AssembledStack, ha
   const environments = reviewedEnvironments(comparison, hasModel ? [stack.name] : [], NO_SOURCES.releases);
   return (
     otherChanges(comparison, environments).length ||
-    machineChanges(environments, after).length ||
+    instanceChanges(environments, after).length ||
     permissionChanges(environments, after).length
   );
 }
@@ -85,9 +85,9 @@ describe('a change to any template leaf is reported', () => {
 describe('changes that no section explains', () => {
   test('a command in user data, next to a setting', () => {
     const after = changedStacks(DEV, BOX, (template) =>
-      retellMachine(template, 'dev box', { from: 'set -eu\n', to: 'ATTACH_X=1\n' }),
+      editUserData(template, 'dev box', { from: 'set -eu\n', to: 'ATTACH_X=1\n' }),
     );
-    expect(partsOf(reviewText(DEV, after))['Also changed']?.join()).toContain('LaunchTemplateData.UserData changes');
+    expect(sectionsOf(reviewText(DEV, after))['Also changed']?.join()).toContain('LaunchTemplateData.UserData changes');
   });
 
   test('a NotAction, next to a permission that is reported', () => {
@@ -98,14 +98,14 @@ describe('changes that no section explains', () => {
         { Effect: 'Allow', NotAction: 'iam:*', Resource: '*' },
       );
     });
-    const parts = partsOf(reviewText(DEV, after));
+    const parts = sectionsOf(reviewText(DEV, after));
     expect(parts['IAM permissions']).toContain('+ box may s3:GetObject on * (dev)');
     expect(parts['Also changed']?.join()).toContain('Policies changes');
   });
 
   test('a tag on all resources is one line that names it', () => {
     const text = JSON.stringify(DEV).replaceAll('"Tags":[', '"Tags":[{"Key":"CostCenter","Value":"4711"},');
-    expect(partsOf(reviewText(DEV, JSON.parse(text)))['Also changed']?.[0]).toMatch(
+    expect(sectionsOf(reviewText(DEV, JSON.parse(text)))['Also changed']?.[0]).toMatch(
       /^- \d+ resources \(dev\): Tags.CostCenter none -> 4711$/,
     );
   });
@@ -116,7 +116,7 @@ test('a permissions boundary that all roles lose is one line', () => {
   // Adopters may set a boundary of their own in cdk.json.
   const without = JSON.stringify(PROD, (key, value) => (key === 'PermissionsBoundary' ? undefined : value));
   const before = JSON.parse(without.replaceAll('"AssumeRolePolicyDocument"', boundary));
-  const parts = partsOf(reviewText(before, JSON.parse(without)));
+  const parts = sectionsOf(reviewText(before, JSON.parse(without)));
   expect(parts['IAM permissions']?.[1]).toMatch(
     /^- .* is limited by the permissions boundary arn:aws:iam::aws:policy\/limit \(prod/,
   );
@@ -136,7 +136,7 @@ describe('what a deploy applies outside the templates', () => {
   ])('with a base that %s', (_, isRecorded) => {
     const review = (change: Partial<AssembledStack>) => {
       const after = DEV.map((stack) => ({ ...stack, ...change }));
-      return partsOf(reviewText(readBack(DEV, after, isRecorded), after));
+      return sectionsOf(reviewText(readBack(DEV, after, isRecorded), after));
     };
 
     test('unchanged stacks produce no findings', () => {

@@ -8,7 +8,7 @@ import { NOT_BAKED_IMAGE_ID } from '../../regions/baked-images.ts';
 import { compareStacks } from '../../tools/guard/compare.ts';
 import { sharedStacks } from '../topology/support/assembly.ts';
 import { changedStacks } from '../topology/support/changed.ts';
-import { NO_SOURCES, ONE_FILE, partsOf, reviewText } from './support/review-text.ts';
+import { NO_SOURCES, ONE_FILE, reviewText, sectionsOf } from './support/review-text.ts';
 
 type Stacks = readonly AssembledStack[];
 
@@ -32,7 +32,7 @@ function withoutNodes(stacks: Stacks, ...numbers: readonly number[]): Stacks {
 }
 
 function commands(...parameters: Parameters<typeof reviewText>): readonly string[] {
-  return (partsOf(reviewText(...parameters))['How to deploy it'] ?? []).filter((line) => !/^(#|```)/.test(line));
+  return (sectionsOf(reviewText(...parameters))['How to deploy it'] ?? []).filter((line) => !/^(#|```)/.test(line));
 }
 
 function operatorCommands(...parameters: Parameters<typeof reviewText>): readonly string[] {
@@ -94,7 +94,7 @@ describe('Cassandra nodes', () => {
     const { refusals } = compareStacks({ before: PROD, after });
     expect(refusals).toHaveLength(7);
     expect(refusals[0]?.what).toMatch(new RegExp(`^changes the ${label} of its Cassandra node from \\S+ to ${value}$`));
-    expect(partsOf(reviewText(PROD, after))).toHaveProperty('Breaking changes');
+    expect(sectionsOf(reviewText(PROD, after))).toHaveProperty('Breaking changes');
     expect(operatorCommands(PROD, after)).toEqual([]);
   });
 
@@ -112,7 +112,7 @@ describe('logs init', () => {
 
   test('applies daysKept, even when no template changes', () => {
     const sources = { ...NO_SOURCES, operatorSettings: { before: settings(14), after: settings(30) } };
-    const parts = partsOf(reviewText(ALL, ALL, sources));
+    const parts = sectionsOf(reviewText(ALL, ALL, sources));
     expect(parts['verdict']?.[0]).toMatch(/^No template changes, but an operator command is needed\./);
     expect(parts['Also changed']).toEqual(['- OpenSearch, by `logs init` (prod): search.daysKept 14 -> 30']);
     expect(commands(ALL, ALL, sources)).toEqual(['npx picl-idp logs init prod']);
@@ -152,14 +152,14 @@ describe('images that are not baked', () => {
   test('are not reported as running a release', () => {
     const lags = new Map([['prod', { release: '773a41798a71', commit: undefined, commitsAhead: 3 }]]);
     expect(
-      partsOf(reviewText(unbaked(), unbaked(), { ...NO_SOURCES, programs: ONE_FILE, lags }))['Instances']?.[1],
+      sectionsOf(reviewText(unbaked(), unbaked(), { ...NO_SOURCES, programs: ONE_FILE, lags }))['Instances']?.[1],
     ).toBe('  - prod: images are not baked yet; the bake will include this change.');
   });
 
   test.each([NOT_BAKED_IMAGE_ID, 'ami-00000000000000e01'])(
     'the first bake after %s leads to the first deploy',
     (id) => {
-      expect(partsOf(reviewText(unbaked(id), PROD))['Instances']?.[0]).toMatch(/: the first baked image\.$/);
+      expect(sectionsOf(reviewText(unbaked(id), PROD))['Instances']?.[0]).toMatch(/: the first baked image\.$/);
       expect(operatorCommands(unbaked(id), PROD)).toEqual([
         'doctor prod --fix',
         'keys init prod',
@@ -183,7 +183,7 @@ describe('an environment in a new account', () => {
 
   test('that was never deployed loses nothing, and gets the steps of a first deploy', () => {
     const accepted = { resources: [], neverDeployed: ['dev'] };
-    const { verdict } = partsOf(reviewText(DEV, moved, NO_SOURCES, accepted));
+    const { verdict } = sectionsOf(reviewText(DEV, moved, NO_SOURCES, accepted));
     expect(verdict?.join(' ')).toMatch(/^Nothing is permanently lost\..* \*\*Described as new: dev\.\*\*/);
     expect(commands(DEV, moved, NO_SOURCES, accepted)).toEqual(FIRST_DEPLOY);
   });

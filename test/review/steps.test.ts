@@ -8,8 +8,8 @@ import { readRecordedStates } from '../../tools/review/recorded-images.ts';
 import { FIXTURES } from '../fixtures/environments.ts';
 import { changedEnvironments } from '../regions/changed-environments.ts';
 import { sharedStacks } from '../topology/support/assembly.ts';
-import { changedStacks, resourceIn, retellMachine } from '../topology/support/changed.ts';
-import { BASE, NO_SOURCES, ONE_FILE, partsOf, reviewText } from './support/review-text.ts';
+import { changedStacks, editUserData, resourceIn } from '../topology/support/changed.ts';
+import { BASE, NO_SOURCES, ONE_FILE, reviewText, sectionsOf } from './support/review-text.ts';
 
 const ALL = sharedStacks();
 const PROD = stacksOf(ALL, 'prod');
@@ -23,8 +23,8 @@ const BAKES =
 const asSnapshots = (stacks: readonly AssembledStack[], after: readonly AssembledStack[]) =>
   stacksBefore(new Map(stacks.map(({ name, template }) => [name, template])), after);
 
-const commandsIn = (parts: ReturnType<typeof partsOf>) =>
-  (parts['How to deploy it'] ?? []).filter((line) => !/^(#|```)/.test(line));
+const commandsIn = (sections: ReturnType<typeof sectionsOf>) =>
+  (sections['How to deploy it'] ?? []).filter((line) => !/^(#|```)/.test(line));
 
 /** Returns release lookups with the given migrations before and after. */
 function releasesWith(before: readonly string[] | undefined, after: readonly string[]) {
@@ -37,36 +37,36 @@ describe('application code changes', () => {
     const lags = new Map([['prod', { release: '773a41798a71', commit: BASE, commitsAhead: 3 }]]);
     const recorded = new Map([['prod', { isCurrent: false, nodesBehind: [] }]]);
     const programs = { files: 2, packages: ['fastify 5.6.1 -> 5.6.2'] };
-    const parts = partsOf(reviewText(ALL, ALL, { ...NO_SOURCES, programs, lags, recorded }));
-    expect(parts['verdict']).toEqual([
+    const sections = sectionsOf(reviewText(ALL, ALL, { ...NO_SOURCES, programs, lags, recorded }));
+    expect(sections['verdict']).toEqual([
       'The application code changes, but no template does. Compared with `453fd66f0a1b`.',
     ]);
-    expect(parts['Instances']).toEqual([
+    expect(sections['Instances']).toEqual([
       '- 2 files and 1 package of the application changed: fastify 5.6.1 -> 5.6.2.',
       '  - dev and loadtest: the deploy bakes new images and replaces the instances.',
       '  - prod runs 773a41798a71, and these sources are 3 commits ahead: the next bake includes the changes.',
     ]);
-    expect(parts['How to deploy it']).toContain("npx cdk deploy 'loadtest-*'");
-    expect(parts['How to deploy it']?.join('\n')).toContain(
+    expect(sections['How to deploy it']).toContain("npx cdk deploy 'loadtest-*'");
+    expect(sections['How to deploy it']?.join('\n')).toContain(
       "### prod\n```sh\nnpm run cdk:release -- deploy 'release-*' && npm run release -- bake\nnpm run snapshots\n#",
     );
   });
 
   test('a new migration runs before the services are deployed', () => {
     const releases = releasesWith(['0001-accounts'], ['0001-accounts', '0002-notes']);
-    const parts = partsOf(reviewText(LOADTEST, LOADTEST, { ...NO_SOURCES, programs: ONE_FILE, releases }));
-    expect(commandsIn(parts)).toEqual(['npm run synth', MIGRATE('loadtest'), "npx cdk deploy 'loadtest-*'", ROLL]);
-    expect(parts['How to deploy it']).toContain('# the new services refuse a schema without 0002-notes');
+    const sections = sectionsOf(reviewText(LOADTEST, LOADTEST, { ...NO_SOURCES, programs: ONE_FILE, releases }));
+    expect(commandsIn(sections)).toEqual(['npm run synth', MIGRATE('loadtest'), "npx cdk deploy 'loadtest-*'", ROLL]);
+    expect(sections['How to deploy it']).toContain('# the new services refuse a schema without 0002-notes');
   });
 
   test('all stacks are deployed for the new images, even if only one template changes', () => {
     const after = changedStacks(LOADTEST, 'loadtest-us-east-1-generators', (template) =>
-      retellMachine(template, 'loadtest mail-sink', { from: 'MAIL_SINK_SMTP_PORT=2525', to: 'MAIL_SINK_SMTP_PORT=25' }),
+      editUserData(template, 'loadtest mail-sink', { from: 'MAIL_SINK_SMTP_PORT=2525', to: 'MAIL_SINK_SMTP_PORT=25' }),
     );
     const releases = releasesWith(['0001-accounts'], ['0001-accounts', '0002-notes']);
-    const parts = partsOf(reviewText(LOADTEST, after, { ...NO_SOURCES, programs: ONE_FILE, releases }));
-    expect(commandsIn(parts).slice(-3)).toEqual([MIGRATE('loadtest'), "npx cdk deploy 'loadtest-*'", ROLL]);
-    expect(parts['How to deploy it']).toContain(BAKES);
+    const sections = sectionsOf(reviewText(LOADTEST, after, { ...NO_SOURCES, programs: ONE_FILE, releases }));
+    expect(commandsIn(sections).slice(-3)).toEqual([MIGRATE('loadtest'), "npx cdk deploy 'loadtest-*'", ROLL]);
+    expect(sections['How to deploy it']).toContain(BAKES);
   });
 
   test('changed image build steps trigger a bake without a code change', () => {
@@ -74,16 +74,16 @@ describe('application code changes', () => {
       const step = resourceIn(template, 'AWS::ImageBuilder::Component', 'ServiceRecipeComponentcleanup');
       step.Properties['Data'] = `${step.Properties['Data']} `;
     });
-    const parts = partsOf(reviewText(LOADTEST, after));
-    expect(parts['Instances']?.[0]).toBe('- The image build steps changed.');
-    expect(commandsIn(parts).slice(-2)).toEqual(["npx cdk deploy 'loadtest-*'", ROLL]);
+    const sections = sectionsOf(reviewText(LOADTEST, after));
+    expect(sections['Instances']?.[0]).toBe('- The image build steps changed.');
+    expect(commandsIn(sections).slice(-2)).toEqual(["npx cdk deploy 'loadtest-*'", ROLL]);
   });
 });
 
 describe('a bake that changes only the recorded images', () => {
   const baked = JSON.parse(JSON.stringify(PROD).replace(/ami-0000000000000a([ef])01/g, 'ami-0aaaaaaaaaaaaaa$101'));
   const commands = (before: readonly string[] | undefined, after: readonly string[]) =>
-    commandsIn(partsOf(reviewText(PROD, baked, { ...NO_SOURCES, releases: releasesWith(before, after) })));
+    commandsIn(sectionsOf(reviewText(PROD, baked, { ...NO_SOURCES, releases: releasesWith(before, after) })));
 
   test('runs a new migration before the deploy', () => {
     const steps = commands(['0001-accounts'], ['0001-accounts', '0002-notes']);
@@ -116,22 +116,22 @@ describe('a bake that changes only the recorded images', () => {
 describe('a removed environment', () => {
   const review = (gone: string) => {
     const after = ALL.filter(({ environment }) => environment !== gone);
-    return partsOf(reviewText(asSnapshots(ALL, after), after));
+    return sectionsOf(reviewText(asSnapshots(ALL, after), after));
   };
 
   test('is destroyed from the base commit', () => {
-    const parts = review('loadtest');
-    expect(commandsIn(parts)).toEqual([
+    const sections = review('loadtest');
+    expect(commandsIn(sections)).toEqual([
       'git switch --detach 453fd66f0a1b',
       'npm run synth',
       'npm run destroy -- loadtest',
       'git switch -',
     ]);
-    expect(parts['How to deploy it']?.at(-2)).toBe(
+    expect(sections['How to deploy it']?.at(-2)).toBe(
       '# cdk deploy does not delete stacks that were removed from the app: until then loadtest runs and costs money',
     );
-    expect(parts['Instances']?.join('\n')).toMatch(/dbwriter.*\(loadtest, both regions\): removed/);
-    expect(parts['verdict']?.join('\n')).not.toContain('Could not compare');
+    expect(sections['Instances']?.join('\n')).toMatch(/dbwriter.*\(loadtest, both regions\): removed/);
+    expect(sections['verdict']?.join('\n')).not.toContain('Could not compare');
   });
 
   test('that retains data is deleted stack by stack, importers first', () => {
@@ -144,17 +144,17 @@ describe('a removed environment', () => {
 });
 
 test('a witness that is removed leaves the cluster first', () => {
-  const parts = partsOf(
+  const sections = sectionsOf(
     reviewText(
       PROD,
       PROD.filter(({ region }) => region !== 'us-east-2'),
     ),
   );
-  expect(parts['verdict']?.[0]).toMatch(/^\*\*This is a breaking change unless you follow the steps below\.\*\*/);
-  expect(parts['Breaking changes']).toEqual([
+  expect(sections['verdict']?.[0]).toMatch(/^\*\*This is a breaking change unless you follow the steps below\.\*\*/);
+  expect(sections['Breaking changes']).toEqual([
     '- **EC2 Volume ring-7** (prod, us-east-2): loses its Cassandra node. Unless the node leaves the cluster before the deploy, the others count it as down and keep replicas on it. The steps below avoid this.',
   ]);
-  expect(commandsIn(parts).slice(0, 3)).toEqual([
+  expect(commandsIn(sections).slice(0, 3)).toEqual([
     'git switch --detach 453fd66f0a1b',
     'npx picl-idp ring remove prod --node ring-7',
     'git switch -',
@@ -164,12 +164,12 @@ test('a witness that is removed leaves the cluster first', () => {
 test('warns that moving the signing key to KMS invalidates every certificate', () => {
   const withBackend = (backend: string) =>
     changedStacks(PROD, 'prod-us-east-1-services', (template) =>
-      retellMachine(template, 'KeysignerTemplate', {
+      editUserData(template, 'KeysignerTemplate', {
         from: 'KEYSIGNER_DOMAIN',
         to: `KEYSIGNER_BACKEND=${backend}\nKEYSIGNER_DOMAIN`,
       }),
     );
-  expect(partsOf(reviewText(withBackend('memory'), withBackend('kms')))['Instance settings']).toEqual([
+  expect(sectionsOf(reviewText(withBackend('memory'), withBackend('kms')))['Instance settings']).toEqual([
     '- keysigner: KEYSIGNER_BACKEND memory -> kms (prod, us-east-1): **this invalidates every certificate, since the new key was never published**',
   ]);
 });

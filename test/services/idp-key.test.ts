@@ -7,8 +7,8 @@ import { keysignerPlan } from '../../lib/services/keysigner.ts';
 import { SecretsStack } from '../../lib/stacks/secrets-stack.ts';
 import {
   type AssembledStack,
-  items,
-  members,
+  asArray,
+  asObject,
   resourcesOf,
   type StackResource,
   stacksOf,
@@ -21,7 +21,7 @@ import type { Environment } from '../../regions/schema.ts';
 import { readTopology } from '../../tools/topology/model.ts';
 import { permissionsPage } from '../../tools/topology/permissions-page.ts';
 import { readResourcePolicies } from '../../tools/topology/roles.ts';
-import { createValues } from '../../tools/topology/values.ts';
+import { createValueResolver } from '../../tools/topology/values.ts';
 import { type Changes, changedEnvironments } from '../regions/changed-environments.ts';
 import { emptyApp } from '../support/construct-stack.ts';
 import { sharedStacks } from '../topology/support/assembly.ts';
@@ -123,8 +123,8 @@ describe('with the key in KMS', () => {
   });
 
   test("key policies only delegate to the account's IAM policies", () => {
-    const statements = signingKeys(prod).flatMap((key) => items(members(propertyOf(key, 'KeyPolicy'))['Statement']));
-    expect(statements.map((statement) => members(statement)['Principal'])).toEqual(
+    const statements = signingKeys(prod).flatMap((key) => asArray(asObject(propertyOf(key, 'KeyPolicy'))['Statement']));
+    expect(statements.map((statement) => asObject(statement)['Principal'])).toEqual(
       Array.from({ length: 4 }, () => ({ AWS: 'arn:aws:iam::333333333333:root' })),
     );
   });
@@ -156,7 +156,7 @@ describe('with the key in KMS', () => {
   });
 
   test('the permissions page lists the signing permission and the key policies', () => {
-    const policies = readResourcePolicies(prod, createValues(prod));
+    const policies = readResourcePolicies(prod, createValueResolver(prod));
     expect(policies.filter(({ resource }) => resource.Type === 'AWS::KMS::ReplicaKey')).toHaveLength(2);
     const sections = permissionsPage({ prod: readTopology(prod) }).split('\n### ');
     const aliases = '`kms:ResourceAliases` has `alias/picl-idp/ENV/idp-1`<br>`alias/picl-idp/ENV/idp-2`';

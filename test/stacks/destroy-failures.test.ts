@@ -4,7 +4,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals';
 import { type AssembledStack, readAssembly, stacksOf } from '../../operator/assembly.ts';
 import { type TestAssembly, writeAssembly } from '../operator/support/assembly.ts';
 import { type FailingCloudFormation, serveFailing } from './support/failing-cloudformation.ts';
-import { deletion, SMALL } from './support/small-environment.ts';
+import { runDeletion, SMALL } from './support/small-environment.ts';
 
 const REASON = 'Export small cannot be deleted as it is in use by a-stranger';
 const DATA = 'small-us-east-1-data';
@@ -27,15 +27,15 @@ afterAll(() => assembly.remove());
 afterEach(() => server.stop());
 
 /** Deletes the environment while the first `failures` deletions of its data stack fail. */
-async function failing(failures: number, how?: 'cancelled') {
+async function destroyWithFailures(failures: number, how?: 'cancelled') {
   server = await serveFailing({ [DATA]: failures }, REASON, how);
   process.env['AWS_ENDPOINT_URL'] = server.url;
-  const { left, told } = await deletion(stacks);
+  const { left, told } = await runDeletion(stacks);
   return { left, ofData: told.filter((line) => line.startsWith(DATA)), last: told.at(-1) };
 }
 
 test('a failed deletion is retried, and its root cause is reported', async () => {
-  const { left, ofData, last } = await failing(1);
+  const { left, ofData, last } = await destroyWithFailures(1);
   expect(ofData).toEqual([
     `${DATA}: deleting`,
     `${DATA}: deletion failed, retrying: Topic: ${REASON}`,
@@ -47,7 +47,7 @@ test('a failed deletion is retried, and its root cause is reported', async () =>
 });
 
 test('a deletion that CloudFormation cancels is retried, and the reason is reported', async () => {
-  const { left, ofData } = await failing(1, 'cancelled');
+  const { left, ofData } = await destroyWithFailures(1, 'cancelled');
   expect(ofData).toEqual([
     `${DATA}: deleting`,
     `${DATA}: deletion failed, retrying: ${REASON}`,
@@ -58,7 +58,7 @@ test('a deletion that CloudFormation cancels is retried, and the reason is repor
 });
 
 test('after three failures, a stack and its dependencies remain and all other stacks are deleted', async () => {
-  const { left, ofData, last } = await failing(9);
+  const { left, ofData, last } = await destroyWithFailures(9);
   expect(ofData.at(-1)).toBe(`${DATA}: deletion failed, giving up: Topic: ${REASON}`);
   expect(server.asked(DATA)).toBe(3);
   expect(left).toEqual(['small-us-east-1-network', DATA]);

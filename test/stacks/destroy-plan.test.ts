@@ -9,29 +9,29 @@ const loadtest = stacksOf(sharedStacks(), 'loadtest');
 
 test('all stateful resources of loadtest are listed as lost, and none as retained', () => {
   expect(protectionText(loadtest)).toBeUndefined();
-  const goes = lostResources(loadtest);
-  expect(goes).toContain(
+  const lost = lostResources(loadtest);
+  expect(lost).toContain(
     "6 x AWS::EC2::NetworkInterface: the instance's fixed IP address, which its peers and the Cassandra seed list use",
   );
-  expect(goes).toContain(
+  expect(lost).toContain(
     '25 x AWS::SecretsManager::Secret: its value, immediately: CloudFormation deletes secrets without a recovery window',
   );
   expect(retainedResources(loadtest).filter((line) => line.includes('retained'))).toEqual([]);
 });
 
 test('image parameters, certificate validation records and recoverable KMS keys are listed as remaining', () => {
-  const stays = retainedResources(loadtest);
-  const parameters = stays.filter((line) =>
+  const remaining = retainedResources(loadtest);
+  const parameters = remaining.filter((line) =>
     /^parameter \/imagebuilder\/picl-idp\/loadtest\/image\/(service|ring)\/[0-9a-f]{64} in us-(east-1|west-2)/.test(
       line,
     ),
   );
   expect(parameters).toHaveLength(4);
-  expect(stays).toContain(
+  expect(remaining).toContain(
     'the ACM validation CNAME for accounts.loadtest.idp.example.org, in hosted zone Z0LOAD789ABCDEFGHIJK',
   );
   expect(
-    stays.filter((line) => /\(AWS::KMS::Key\): can be restored for (7|30) days$/.test(line)).length,
+    remaining.filter((line) => /\(AWS::KMS::Key\): can be restored for (7|30) days$/.test(line)).length,
   ).toBeGreaterThan(1);
 });
 

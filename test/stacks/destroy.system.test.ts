@@ -19,10 +19,10 @@ import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { CfnLogGroup } from 'aws-cdk-lib/aws-logs';
 import { CfnTopic } from 'aws-cdk-lib/aws-sns';
 import { type AssembledStack, readAssembly, stacksOf } from '../../operator/assembly.ts';
-import { findGuardDuty, type GuardDutyParts } from '../../operator/guardduty.ts';
-import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../tools/moto/moto.ts';
+import { findGuardDuty, type GuardDutyResources } from '../../operator/guardduty.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
 import { type TestAssembly, writeAssembly } from '../operator/support/assembly.ts';
-import { deletion, exporting, SMALL } from './support/small-environment.ts';
+import { exporting, runDeletion, SMALL } from './support/small-environment.ts';
 
 const ACCOUNT = '123456789012';
 const REGIONS = ['us-east-1', 'us-west-2'];
@@ -41,7 +41,7 @@ beforeAll(async () => {
     },
   });
   stacks = stacksOf(readAssembly(assembly.folder), 'small');
-}, MOTO_START_MS_MAX);
+}, MOTO_START_TIMEOUT_MS);
 afterAll(async () => {
   assembly.remove();
   await moto.stop();
@@ -64,12 +64,12 @@ test('deletes all stacks, with dependents first', async () => {
     'small-us-east-1-network',
   ]);
   expect(stdout.trimEnd().split('\n').at(-1)).toBe('small is deleted');
-  expect(await names()).toEqual([]);
+  expect(await stackNames()).toEqual([]);
 });
 
 test('typing the environment name confirms the deletion', async () => {
   expect((await destroy([], 'small\n')).code).toBe(0);
-  expect(await names()).toEqual([]);
+  expect(await stackNames()).toEqual([]);
 });
 
 test.each([
@@ -79,7 +79,7 @@ test.each([
   const { code, stderr } = await destroy([], typed);
   expect(stderr).toBe('destroy: nothing was deleted, since "small" was not typed\n');
   expect(code).toBe(1);
-  expect(await names()).toHaveLength(4);
+  expect(await stackNames()).toHaveLength(4);
 });
 
 test('a dry run prints the plan and deletes nothing', async () => {
@@ -88,7 +88,7 @@ test('a dry run prints the plan and deletes nothing', async () => {
     /^small in account 123456789012: 4 stacks, 6 resources\nPermanently deleted:\n {2}4 x AWS::SNS::Topic: /,
   );
   expect(code).toBe(0);
-  expect(await names()).toHaveLength(4);
+  expect(await stackNames()).toHaveLength(4);
 });
 
 test('rejects an environment that keeps data, even with confirmation', async () => {
@@ -103,7 +103,7 @@ test('rejects credentials for another account', async () => {
   other.remove();
   expect(stderr).toBe('destroy: credentials: got account 123456789012, expected account 210987654321\n');
   expect(code).toBe(1);
-  expect(await names()).toHaveLength(4);
+  expect(await stackNames()).toHaveLength(4);
 });
 
 test('a second run succeeds and reports that the stacks do not exist', async () => {
@@ -114,8 +114,8 @@ test('a second run succeeds and reports that the stacks do not exist', async () 
 });
 
 test('retries a deletion that CloudFormation rejects immediately', async () => {
-  await useNetworkOfData(stacks);
-  const { told, slept } = await deletion(stacks);
+  await blockVpcDeletion(stacks);
+  const { told, slept } = await runDeletion(stacks);
   expect(told.filter((line) => line.startsWith('small-us-east-1-data: '))[0]).toMatch(
     /: deletion failed, retrying: The vpc '\S+' has dependencies and cannot be deleted\.$/,
   );
@@ -123,9 +123,9 @@ test('retries a deletion that CloudFormation rejects immediately', async () => {
 });
 
 test("deletes GuardDuty's resources from the environment's VPC, but not from other VPCs", async () => {
-  const [own, others] = [await networkOfData(stacks), await someNetwork()];
-  const [, left] = [await watchedByGuardDuty(own), await watchedByGuardDuty(others)];
-  const { told, left: stay } = await deletion(stacks);
+  const [own, others] = [await dataVpcId(stacks), await createVpc()];
+  const [, left] = [await addGuardDutyResources(own), await addGuardDutyResources(others)];
+  const { told, left: stay } = await runDeletion(stacks);
   expect(stay).toEqual([]);
   expect(told.filter((line) => line.includes('GuardDuty'))).toEqual([
     expect.stringMatching(/^small-us-east-1-data: deleting GuardDuty endpoint vpce-\w+$/),
@@ -154,7 +154,7 @@ test('deletes a log group that was recreated after its stack was deleted', async
   logs.destroy();
 });
 
-async function networkOfData(stacks: readonly AssembledStack[]): Promise<string> {
+async function dataVpcId(stacks: readonly AssembledStack[]): Promise<string> {
   const client = new CloudFormationClient({ region: 'us-east-1' });
   const name = stacks.find(({ layer }) => layer === 'data')?.name;
   const { StackResources: resources = [] } = await client.send(new DescribeStackResourcesCommand({ StackName: name }));
@@ -163,13 +163,13 @@ async function networkOfData(stacks: readonly AssembledStack[]): Promise<string>
 }
 
 /** Creates an unmanaged subnet in the data stack's VPC, which blocks its deletion. */
-async function useNetworkOfData(stacks: readonly AssembledStack[]): Promise<void> {
+async function blockVpcDeletion(stacks: readonly AssembledStack[]): Promise<void> {
   const ec2 = new EC2Client({ region: 'us-east-1' });
-  await ec2.send(new CreateSubnetCommand({ VpcId: await networkOfData(stacks), CidrBlock: '10.0.0.0/24' }));
+  await ec2.send(new CreateSubnetCommand({ VpcId: await dataVpcId(stacks), CidrBlock: '10.0.0.0/24' }));
   ec2.destroy();
 }
 
-async function someNetwork(): Promise<string> {
+async function createVpc(): Promise<string> {
   const ec2 = new EC2Client({ region: 'us-east-1' });
   const { Vpc: vpc } = await ec2.send(new CreateVpcCommand({ CidrBlock: '10.9.0.0/16' }));
   ec2.destroy();
@@ -177,7 +177,7 @@ async function someNetwork(): Promise<string> {
 }
 
 /** Creates the endpoint and security group that GuardDuty adds to a monitored VPC. */
-async function watchedByGuardDuty(VpcId: string): Promise<GuardDutyParts> {
+async function addGuardDutyResources(VpcId: string): Promise<GuardDutyResources> {
   const ec2 = new EC2Client({ region: 'us-east-1' });
   const { GroupId: groupId = '' } = await ec2.send(
     new CreateSecurityGroupCommand({ VpcId, GroupName: `GuardDutyManagedSecurityGroup-${VpcId}`, Description: 'x' }),
@@ -199,7 +199,7 @@ async function create(
   client.destroy();
 }
 
-async function names(): Promise<readonly string[]> {
+async function stackNames(): Promise<readonly string[]> {
   const found = await Promise.all(
     REGIONS.map(async (region) => {
       const client = new CloudFormationClient({ region });

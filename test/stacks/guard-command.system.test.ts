@@ -8,9 +8,9 @@ import { findBase } from '../../tools/guard/base.ts';
 import { filesBelow, SNAPSHOTS, snapshotsOf } from '../../tools/guard/snapshot.ts';
 import { copyFixtureRegions } from '../fixtures/copy-regions.ts';
 import { sharedStacks } from '../topology/support/assembly.ts';
-import { checkout, type Ran, runIn, temporaryFolder } from './support/checkout.ts';
+import { checkout, type RunResult, runIn, temporaryFolder } from './support/checkout.ts';
 
-const SLOW_MS_MAX = 120_000;
+const TEST_TIMEOUT_MS = 120_000;
 const environment = { PATH: process.env['PATH'] ?? '' };
 const folder = temporaryFolder();
 const root = join(folder.path, 'repository');
@@ -22,7 +22,7 @@ const git = (...parameters: readonly string[]) =>
     encoding: 'utf8',
     stdio: ['ignore', 'pipe', 'ignore'],
   }).trim();
-const run = (program: string, ...parameters: readonly string[]): Ran =>
+const run = (program: string, ...parameters: readonly string[]): RunResult =>
   runIn(root, [`tools/${program}.ts`, ...parameters], { environment });
 
 beforeAll(() => {
@@ -75,7 +75,7 @@ describe('snapshots', () => {
       expect(filesBelow(join(root, SNAPSHOTS))).toEqual(['operator-settings.json', ...files]);
       expect(readFileSync(DATA, 'utf8')).toBe(text);
     },
-    SLOW_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 });
 
@@ -109,7 +109,7 @@ describe("guard, after a volume's logical id has changed", () => {
         /^Stacks that differ from [0-9a-f]{12}:\n {2}prod-us-east-1-data: 1 added, \d+ changed, 1 removed$/m,
       );
     },
-    SLOW_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
@@ -125,7 +125,7 @@ describe("guard, after a volume's logical id has changed", () => {
         stacks: [{ stack: 'prod-us-east-1-data', state: 'changed', added: 1, removed: 1 }],
       });
     },
-    SLOW_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
@@ -137,7 +137,7 @@ describe("guard, after a volume's logical id has changed", () => {
       );
       expect(code).toBe(2);
     },
-    SLOW_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
@@ -153,7 +153,7 @@ describe("guard, after a volume's logical id has changed", () => {
       );
       expect(code).toBe(1);
     },
-    SLOW_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test('compares with the previous commit on main if the working tree is clean', () => {
@@ -180,7 +180,7 @@ describe('guard, after the account has changed', () => {
     git('commit', '--quiet', '--all', '--message', 'current snapshots');
     for (const file of ['prod.ts', 'recorded-images.json'].map((name) => join(root, 'regions', name)))
       writeFileSync(file, readFileSync(file, 'utf8').replaceAll('333333333333', '987654321098'));
-  }, SLOW_MS_MAX);
+  }, TEST_TIMEOUT_MS);
   afterAll(() => void git('checkout', '--quiet', '--force', 'main'));
 
   test(
@@ -194,7 +194,7 @@ describe('guard, after the account has changed', () => {
       expect(accepted.stdout).toContain('they were never deployed:\n  prod\n  releases\n');
       expect(accepted.code).toBe(0);
     },
-    SLOW_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
@@ -208,7 +208,7 @@ describe('guard, after the account has changed', () => {
       expect(stderr).toContain(`Pass ${fresh} as the base commit`);
       expect(code).toBe(2);
     },
-    SLOW_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
@@ -223,26 +223,26 @@ describe('guard, after the account has changed', () => {
       expect(stdout).toContain('shrinks from 200 to 100 GiB');
       expect(code).toBe(1);
     },
-    SLOW_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 });
 
 describe('with an invalid environment', () => {
-  const fault = [
+  const expectedLines = [
     'invalid environment configuration:',
     '  prod.regions[1].cidr: got "10.20.0.0/16", CIDR ranges in one account must not overlap (prod.regions[0] uses this range)',
   ];
   const file = join(root, 'regions/prod.ts');
-  let right = '';
+  let original = '';
   beforeAll(() => {
-    right = readFileSync(file, 'utf8');
-    writeFileSync(file, right.replace("'10.21.0.0/16'", "'10.20.0.0/16'"));
+    original = readFileSync(file, 'utf8');
+    writeFileSync(file, original.replace("'10.21.0.0/16'", "'10.20.0.0/16'"));
   });
-  afterAll(() => writeFileSync(file, right));
+  afterAll(() => writeFileSync(file, original));
 
   test('guard prints the validation errors and exits with 2 without comparing', () => {
     const { code, stdout, stderr } = run('guard', '--base', 'HEAD');
-    expect(stderr.split('\n').slice(0, 2)).toEqual(fault);
+    expect(stderr.split('\n').slice(0, 2)).toEqual(expectedLines);
     expect(stderr.trimEnd().split('\n').at(-1)).toBe('guard: the templates could not be synthesized');
     expect(stderr).not.toContain('    at ');
     expect({ code, stdout }).toEqual({ code: 2, stdout: '' });
@@ -250,7 +250,7 @@ describe('with an invalid environment', () => {
 
   test('synth prints the validation errors without a stack trace', () => {
     const { code, stdout, stderr } = run('synth');
-    expect(stderr.trimEnd().split('\n').slice(0, 2)).toEqual(fault);
+    expect(stderr.trimEnd().split('\n').slice(0, 2)).toEqual(expectedLines);
     expect(stderr).not.toContain('    at ');
     expect({ code, stdout }).toEqual({ code: 1, stdout: '' });
   });

@@ -16,8 +16,8 @@ interface SmallStack extends StackOptions {
 
 /** Returns the predicted rejections for an update from `before` to `after`. */
 function refusalsOf(before: readonly SmallStack[], after: readonly SmallStack[]) {
-  const whole = ({ name, resources, ...options }: SmallStack) => stackWith(name, resources, options);
-  return compareStacks({ before: before.map(whole), after: after.map(whole) }).refusals;
+  const toStack = ({ name, resources, ...options }: SmallStack) => stackWith(name, resources, options);
+  return compareStacks({ before: before.map(toStack), after: after.map(toStack) }).refusals;
 }
 
 /** Returns the predicted rejections for a change to one resource's properties. */
@@ -191,14 +191,14 @@ describe('an export that a deployed stack imports', () => {
   });
   const outputs = { Id: { Value: { Ref: 'Subnet' }, Export: { Name: 'network:id' } } };
   const network = (cidr = '10.0.0.0/24') => ({ name: NETWORK, resources: { Subnet: subnet(cidr) }, outputs });
-  const user = (name: string) => ({
+  const importer = (name: string) => ({
     name,
     resources: { User: { Type: 'AWS::EC2::Route', Properties: { RouteTableId: { 'Fn::ImportValue': 'network:id' } } } },
   });
-  const nobody = (name: string) => ({ name, resources: {} });
+  const emptyStack = (name: string) => ({ name, resources: {} });
 
   test('cannot be removed until the importing stacks are updated', () => {
-    expect(refusalsOf([network(), user(SERVICES)], [nobody(NETWORK), nobody(SERVICES)])).toMatchObject([
+    expect(refusalsOf([network(), importer(SERVICES)], [emptyStack(NETWORK), emptyStack(SERVICES)])).toMatchObject([
       {
         resource: NETWORK,
         what: 'removes an export that stack `services` imports',
@@ -208,7 +208,10 @@ describe('an export that a deployed stack imports', () => {
   });
 
   test('cannot be removed until an obsolete importing stack is deleted, after all deploys', () => {
-    const [refusal] = refusalsOf([network(), user(SERVICES), user(DATA)], [nobody(NETWORK), nobody(SERVICES)]);
+    const [refusal] = refusalsOf(
+      [network(), importer(SERVICES), importer(DATA)],
+      [emptyStack(NETWORK), emptyStack(SERVICES)],
+    );
     expect(refusal?.commands).toEqual([
       `npx cdk deploy --exclusively ${SERVICES}`,
       `aws cloudformation delete-stack --region us-east-1 --stack-name ${DATA}`,
@@ -224,7 +227,10 @@ describe('an export that a deployed stack imports', () => {
         User: { Type: 'AWS::EC2::Route', Properties: { RouteTableId: { 'Fn::ImportValue': 'network:new' } } },
       },
     };
-    const [refusal] = refusalsOf([network(), user(SERVICES)], [{ ...nobody(NETWORK), outputs: newExport }, newUser]);
+    const [refusal] = refusalsOf(
+      [network(), importer(SERVICES)],
+      [{ ...emptyStack(NETWORK), outputs: newExport }, newUser],
+    );
     expect(refusal).not.toHaveProperty('commands');
     expect(refusal?.way[0]).toMatch(/^Keep the exports for one deploy/);
   });
@@ -237,7 +243,7 @@ describe('an export that a deployed stack imports', () => {
       },
     });
     const monitoring = 'prod-us-east-1-monitoring';
-    const [machines, watchers] = [user(SERVICES), alarms(monitoring)].map((one) =>
+    const [machines, watchers] = [importer(SERVICES), alarms(monitoring)].map((one) =>
       refusalsOf([network(), one], [network('10.0.1.0/24'), one]),
     );
     expect(machines).toMatchObject([{ resource: NETWORK, what: 'replaces an export that stack `services` imports' }]);
@@ -254,14 +260,14 @@ describe('an export that a deployed stack imports', () => {
       resources: {},
       outputs: { Id: { Value: text, Export: { Name: 'network:id' } } },
     });
-    expect(refusalsOf([lifetime('from 3:00'), user(SERVICES)], [lifetime('from 5:00'), user(SERVICES)])).toMatchObject([
-      { resource: NETWORK, what: 'changes the value of an export that stack `services` imports' },
-    ]);
+    expect(
+      refusalsOf([lifetime('from 3:00'), importer(SERVICES)], [lifetime('from 5:00'), importer(SERVICES)]),
+    ).toMatchObject([{ resource: NETWORK, what: 'changes the value of an export that stack `services` imports' }]);
     expect(refusalsOf([lifetime('from 3:00')], [lifetime('from 5:00')])).toEqual([]);
   });
 
   test('can be removed if it is not imported, or if its stack stays deployed', () => {
-    expect(refusalsOf([network(), nobody(SERVICES)], [nobody(NETWORK), nobody(SERVICES)])).toEqual([]);
-    expect(refusalsOf([network(), user(SERVICES)], [nobody(SERVICES)])).toEqual([]);
+    expect(refusalsOf([network(), emptyStack(SERVICES)], [emptyStack(NETWORK), emptyStack(SERVICES)])).toEqual([]);
+    expect(refusalsOf([network(), importer(SERVICES)], [emptyStack(SERVICES)])).toEqual([]);
   });
 });

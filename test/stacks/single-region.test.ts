@@ -7,10 +7,10 @@ import { environmentTarget } from '../../operator/cluster/environment-target.ts'
 import { environmentFaults } from '../../regions/environments.ts';
 import { environmentSchema } from '../../regions/schema.ts';
 import { compareStacks } from '../../tools/guard/compare.ts';
-import { lostWith } from '../../tools/guard/stateful.ts';
-import { writtenDocuments } from '../../tools/topology/documents.ts';
+import { dataLostWith } from '../../tools/guard/stateful.ts';
+import { generateDocuments } from '../../tools/topology/documents.ts';
 import { single } from '../fixtures/regions/single.ts';
-import { partsOf, reviewText } from '../review/support/review-text.ts';
+import { reviewText, sectionsOf } from '../review/support/review-text.ts';
 import { sharedStacks } from '../topology/support/assembly.ts';
 import { stacksAfter } from '../topology/support/synthesized.ts';
 
@@ -59,7 +59,7 @@ describe('a single region', () => {
   });
 
   test('is drawn and documented', async () => {
-    const documents = await writtenDocuments(SINGLE_PROD);
+    const documents = await generateDocuments(SINGLE_PROD);
     expect(documents['docs/topology.svg']).toContain('us-east-1');
     expect(documents['docs/flow-matrix.md']).toContain('webheads ask for signatures');
     expect(
@@ -78,7 +78,7 @@ describe.each([
 
   test('keeps the logical id of every resource, and replaces none that holds state', () => {
     const kept = new Set(resourcesOf(after).map(keyOf));
-    expect(resourcesOf(before).filter(({ resource }) => lostWith(resource.Type) !== undefined)).not.toEqual([]);
+    expect(resourcesOf(before).filter(({ resource }) => dataLostWith(resource.Type) !== undefined)).not.toEqual([]);
     expect(
       resourcesOf(before)
         .map(keyOf)
@@ -90,7 +90,7 @@ describe.each([
 });
 
 test('the review of the growth fills the new data center before its services start', () => {
-  const steps = partsOf(reviewText(SINGLE_PROD, stacksOf(sharedStacks(), 'prod')))['How to deploy it'] ?? [];
+  const steps = sectionsOf(reviewText(SINGLE_PROD, stacksOf(sharedStacks(), 'prod')))['How to deploy it'] ?? [];
   expect(steps.filter((line) => /^npx (cdk deploy|picl-idp)/.test(line))).toEqual([
     "npx cdk deploy 'prod-*-secrets'",
     'npx picl-idp keys init prod',

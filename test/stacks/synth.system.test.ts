@@ -10,9 +10,9 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { readAssembly, stacksOf } from '../../operator/assembly.ts';
 import { loadEnvironments } from '../../regions/environments.ts';
 import { buildRelease } from '../../tools/release.ts';
-import { bytesOf, checkout, type Ran, runIn, temporaryFolder } from './support/checkout.ts';
+import { bytesOf, checkout, type RunResult, runIn, temporaryFolder } from './support/checkout.ts';
 
-const SLOW_MS_MAX = 180_000;
+const TEST_TIMEOUT_MS = 180_000;
 const SYNTH = ['tools/synth.ts', '--output', 'assembly'];
 const REPORT = 'validation-report.json';
 /** A command that runs a program in an empty network namespace, if the host permits one. CI must permit it. */
@@ -40,7 +40,7 @@ const cdkEnvironment = (root: string) => ({
 });
 let here: string;
 let elsewhere: string;
-let first: Ran;
+let first: RunResult;
 beforeAll(() => {
   here = checkout(join(folder.path, 'here'));
   // Reuse the release that other tests also build. The second checkout builds it from scratch.
@@ -48,7 +48,7 @@ beforeAll(() => {
   cpSync(release, join(here, 'dist', basename(release)), { recursive: true });
   elsewhere = checkout(join(folder.path, 'else/where/deeper'));
   first = runIn(here, SYNTH, { before: WITHOUT_NETWORK ?? [] });
-}, SLOW_MS_MAX);
+}, TEST_TIMEOUT_MS);
 afterAll(() => folder.remove());
 
 /** Lists the files that differ from the first assembly, ignoring the validation report. */
@@ -70,8 +70,8 @@ test('synth succeeds without environment variables or a network, and prints only
     expect(first.stdout).toMatch(new RegExp(`^${heading} +\\d+\n( {2}${name}-\\S+ +\\d+\n){${length}}\\S`, 'm'));
   }
   const names = stacks.map(({ name }) => name);
-  const told = [...first.stdout.matchAll(/^ {2}(\S+) +\d+$/gm)].map(([, name]) => name);
-  expect(told.sort()).toEqual([...names].sort());
+  const listed = [...first.stdout.matchAll(/^ {2}(\S+) +\d+$/gm)].map(([, name]) => name);
+  expect(listed.sort()).toEqual([...names].sort());
   const resources = stacks.reduce((sum, { template }) => sum + Object.keys(template.Resources).length, 0);
   expect(first.stdout).toMatch(new RegExp(`^all: ${stacks.length} stacks +${resources}$`, 'm'));
 });
@@ -92,10 +92,10 @@ test('an output directory with unrelated files is rejected and left unchanged', 
 });
 
 describe('a run that lists the acknowledged findings, without validation', () => {
-  let second: Ran;
+  let second: RunResult;
   beforeAll(() => {
     second = runIn(elsewhere, [...SYNTH, '--acknowledged'], { environment: ELSEWHERE });
-  }, SLOW_MS_MAX);
+  }, TEST_TIMEOUT_MS);
 
   test('produces identical output in another directory, on another date and without a network', () => {
     expect(second).toMatchObject({ code: 0, stderr: '' });
@@ -113,8 +113,8 @@ describe('a run that lists the acknowledged findings, without validation', () =>
 });
 
 test("the assembly does not contain the checkout's path", () => {
-  const telling = [...bytesOf(join(here, 'assembly'))].filter(([, bytes]) => bytes.includes(folder.path));
-  expect(telling.map(([path]) => path)).toEqual([]);
+  const leaking = [...bytesOf(join(here, 'assembly'))].filter(([, bytes]) => bytes.includes(folder.path));
+  expect(leaking.map(([path]) => path)).toEqual([]);
 });
 
 test(
@@ -126,7 +126,7 @@ test(
     expect(run.code).toBe(0);
     expect(differences(here, 'by-cdk')).toEqual([]);
   },
-  SLOW_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 describe('a template with a cdk-nag finding and a validation finding', () => {
@@ -159,7 +159,7 @@ describe('a template with a cdk-nag finding and a validation finding', () => {
       expect(stdout).toBe('');
       for (const finding of findings) expect(stderr).toMatch(finding);
     },
-    SLOW_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
@@ -171,6 +171,6 @@ describe('a template with a cdk-nag finding and a validation finding', () => {
       expect(code).toBe(1);
       for (const finding of findings) expect(`${stdout}${stderr}`).toMatch(finding);
     },
-    SLOW_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 });

@@ -3,8 +3,8 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { RETIRED_GENERATION, type UserClaims } from '../../app/assignments/decide-user.ts';
 import type { Assignment, AssignmentStore, ServiceUser } from '../../app/storage/assignment-ports.ts';
-import { countAnswers, racing } from './store-conformance.ts';
-import { type SuiteOptions, stepTest } from './suite.ts';
+import { countOutcomes, racing } from './store-conformance.ts';
+import { type SuiteOptions, sequentialTest } from './suite.ts';
 
 interface OpenedAssignments {
   readonly store: AssignmentStore;
@@ -22,7 +22,7 @@ export function describeAssignments(
   open: () => Promise<OpenedAssignments>,
   options: SuiteOptions = {},
 ): void {
-  const it = stepTest(options);
+  const it = sequentialTest(options);
   describe(`${name}: assignments`, () => {
     let opened: OpenedAssignments;
     let store: AssignmentStore;
@@ -51,8 +51,8 @@ export function describeAssignments(
       if (found === undefined) throw new Error(`${user.email} is not known`);
       return found;
     };
-    const assign = async (user: ServiceUser, told = claims(10)): Promise<Assignment> => {
-      const assigned = await store.assignUser(user, { seen: await confirmed(user), claims: told });
+    const assign = async (user: ServiceUser, userClaims = claims(10)): Promise<Assignment> => {
+      const assigned = await store.assignUser(user, { seen: await confirmed(user), claims: userClaims });
       if (assigned.outcome !== 'assigned') throw new Error(`${user.email} got ${assigned.outcome}`);
       return assigned.user;
     };
@@ -78,9 +78,9 @@ export function describeAssignments(
 
     test('assigns exactly one of ten concurrent first sign-ins', async () => {
       const user = newUser();
-      const answers = await racing(() => store.assignUser(user, { seen: undefined, claims: claims(10) }));
-      expect(countAnswers(answers.map(({ outcome }) => outcome))).toEqual({ assigned: 1, moved: 9 });
-      const won = answers.find((answer) => answer.outcome === 'assigned');
+      const results = await racing(() => store.assignUser(user, { seen: undefined, claims: claims(10) }));
+      expect(countOutcomes(results.map(({ outcome }) => outcome))).toEqual({ assigned: 1, moved: 9 });
+      const won = results.find((result) => result.outcome === 'assigned');
       expect(await confirmed(user)).toEqual(won?.outcome === 'assigned' ? won.user : 'nobody');
     });
 
@@ -94,8 +94,8 @@ export function describeAssignments(
 
     test('never exceeds node capacity under concurrent sign-ins', async () => {
       for (const node of nodes) await store.updateNode(SERVICE, { node, capacity: 4 });
-      const answers = await racing(() => store.assignUser(newUser(), { seen: undefined, claims: claims(1) }));
-      expect(countAnswers(answers.map(({ outcome }) => outcome))).toEqual({ assigned: 8, 'no-capacity': 2 });
+      const results = await racing(() => store.assignUser(newUser(), { seen: undefined, claims: claims(1) }));
+      expect(countOutcomes(results.map(({ outcome }) => outcome))).toEqual({ assigned: 8, 'no-capacity': 2 });
     });
 
     it('lets users change keys on a full node, without freeing slots when they lose a race', async () => {
@@ -106,12 +106,12 @@ export function describeAssignments(
       for (const user of users) await assign(user);
       for (const user of users) {
         const seen = await known(user);
-        const answers = await racing(() => store.assignUser(user, { seen, claims: claims(11, 'bb') }));
-        expect(countAnswers(answers.map(({ outcome }) => outcome))).toEqual({ assigned: 1, moved: 9 });
+        const results = await racing(() => store.assignUser(user, { seen, claims: claims(11, 'bb') }));
+        expect(countOutcomes(results.map(({ outcome }) => outcome))).toEqual({ assigned: 1, moved: 9 });
         expect(await known(user)).toMatchObject({ node, clientState: 'bb' });
       }
       const late = await racing(() => store.assignUser(newUser(), { seen: undefined, claims: claims(1) }));
-      expect(countAnswers(late.map(({ outcome }) => outcome))).toEqual({ 'no-capacity': 10 });
+      expect(countOutcomes(late.map(({ outcome }) => outcome))).toEqual({ 'no-capacity': 10 });
     });
 
     it('frees the slot of an unassigned, retired or moved user before the purge', async () => {
@@ -121,15 +121,16 @@ export function describeAssignments(
       const users = [newUser(), newUser(), newUser()] as const;
       for (const user of users) await assign(user);
       const [moved, retired, pinned] = users;
-      const comes = async () => (await store.assignUser(newUser(), { seen: undefined, claims: claims(1) })).outcome;
-      expect(await comes()).toBe('no-capacity');
+      const signInNewUser = async () =>
+        (await store.assignUser(newUser(), { seen: undefined, claims: claims(1) })).outcome;
+      expect(await signInNewUser()).toBe('no-capacity');
       await store.unassignUser(moved);
       await store.retireUser(retired.email);
       await store.assignUser(pinned, { seen: await confirmed(pinned), claims: claims(10), node: other });
       // Repeated calls must not free a slot twice.
       await store.unassignUser(moved);
       await store.retireUser(retired.email);
-      expect([await comes(), await comes(), await comes(), await comes()]).toEqual([
+      expect([await signInNewUser(), await signInNewUser(), await signInNewUser(), await signInNewUser()]).toEqual([
         ...['assigned', 'assigned', 'assigned'],
         'no-capacity',
       ]);
@@ -177,11 +178,11 @@ export function describeAssignments(
     test('applies exactly one of several concurrent generation updates', async () => {
       const user = newUser();
       const seen = await assign(user);
-      const answers = await racing((index) => store.raiseUser(user, { seen, claims: claims(11 + index) }));
-      expect(countAnswers(answers)).toEqual({ raised: 1, moved: 9 });
+      const results = await racing((index) => store.raiseUser(user, { seen, claims: claims(11 + index) }));
+      expect(countOutcomes(results)).toEqual({ raised: 1, moved: 9 });
       const raised = await known(user);
       expect(raised).toMatchObject({ uid: seen.uid, node: seen.node });
-      expect(raised.generation).toBe(11n + BigInt(answers.indexOf('raised')));
+      expect(raised.generation).toBe(11n + BigInt(results.indexOf('raised')));
     });
 
     it('assigns a new uid on the same node for a new client state, and records the old state', async () => {

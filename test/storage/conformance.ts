@@ -7,7 +7,7 @@ import type { CommandInput, CommandOutcome } from '../../app/storage/commands/ta
 import { liveSession } from '../../app/storage/live-tokens.ts';
 import { CONTEXT, proofOf, SESSION_IDLE_MS, type StoreFixture, stretched } from '../support/store-fixture.ts';
 import { emailOf, freshRecords } from './records.ts';
-import { type SuiteOptions, stepTest, toleratingLostAnswers } from './suite.ts';
+import { type SuiteOptions, sequentialTest, toleratingLostResponses } from './suite.ts';
 
 const RACERS = 10;
 
@@ -16,8 +16,8 @@ export function describeStoreConformance(
   open: () => Promise<StoreFixture>,
   options: SuiteOptions = {},
 ): void {
-  const it = stepTest(options);
-  const orLost = toleratingLostAnswers(options);
+  const it = sequentialTest(options);
+  const orLost = toleratingLostResponses(options);
   describe(name, () => {
     let fixture: StoreFixture;
     /** The email as typed, and its normalized form. */
@@ -49,13 +49,13 @@ export function describeStoreConformance(
       if (created.outcome !== 'created') throw new Error(created.outcome);
       return created;
     };
-    const evidence = async (password = 'secret') => {
+    const credentials = async (password = 'secret') => {
       const account = await fixture.reader.accountByEmail(normalized, CONTEXT);
       const uid = account?.uid ?? '';
       return { uid, email: normalized, password: await stretched(password, account?.authSalt), request: CONTEXT };
     };
     const login = async (password = 'secret') =>
-      fixture.writer.login({ ...(await evidence(password)), wantsKeys: false });
+      fixture.writer.login({ ...(await credentials(password)), wantsKeys: false });
     const sessionOf = async (token: string) => {
       const storedId = storedTokenId(deriveToken('sessionToken', Buffer.from(token, 'hex')).tokenId.toString('hex'));
       return liveSession(await fixture.reader.sessionWithAccount(storedId, CONTEXT), {
@@ -64,7 +64,7 @@ export function describeStoreConformance(
       });
     };
     const startChange = async () => {
-      const started = await fixture.writer.startPasswordChange(await evidence());
+      const started = await fixture.writer.startPasswordChange(await credentials());
       if (started.outcome !== 'started') throw new Error(started.outcome);
       return started;
     };
@@ -385,8 +385,8 @@ export function describeStoreConformance(
 
     it('deleting an account hides it, frees its email and revokes its tokens', async () => {
       const { session, uid } = await create();
-      expect((await fixture.writer.destroyAccount(await evidence('wrong'))).outcome).toBe('wrong-password');
-      expect((await fixture.writer.destroyAccount(await evidence())).outcome).toBe('destroyed');
+      expect((await fixture.writer.destroyAccount(await credentials('wrong'))).outcome).toBe('wrong-password');
+      expect((await fixture.writer.destroyAccount(await credentials())).outcome).toBe('destroyed');
       expect(await fixture.reader.accountByEmail(normalized, CONTEXT)).toBeUndefined();
       expect(await fixture.reader.accountByUid(uid, CONTEXT)).toBeUndefined();
       expect(await sessionOf(session.sessionToken)).toBeUndefined();
@@ -437,7 +437,7 @@ export function describeStoreConformance(
         mail: {},
         request: CONTEXT,
       });
-      await fixture.writer.destroyAccount(await evidence('wrong'));
+      await fixture.writer.destroyAccount(await credentials('wrong'));
       expect(await kinds()).toEqual(['verified']);
     });
   });

@@ -4,16 +4,16 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { DEVICE_COMMAND_CHARACTERS_MAX } from '../../app/storage/commands/session-commands.ts';
 import { DEVICE_COMMANDS_MAX, DEVICE_QUEUE_CHARACTERS_MAX } from '../../app/storage/ports.ts';
 import { CONTEXT, proofOf, type StoreFixture, stretched } from '../support/store-fixture.ts';
-import { BIRTH, emailOf, freshRecords, hexOf } from './records.ts';
+import { CREATED_AT, emailOf, freshRecords, hexOf } from './records.ts';
 import { racing } from './store-conformance.ts';
-import { type SuiteOptions, stepTest } from './suite.ts';
+import { type SuiteOptions, sequentialTest } from './suite.ts';
 
 export function describeDeviceCommands(
   name: string,
   open: () => Promise<StoreFixture>,
   options: SuiteOptions = {},
 ): void {
-  const it = stepTest(options);
+  const it = sequentialTest(options);
   describe(`${name}: messages between devices`, () => {
     let fixture: StoreFixture;
     /** The store operations do not check that the device exists. */
@@ -32,7 +32,7 @@ export function describeDeviceCommands(
         command: 'open',
         payload: `{"number":${number}}`,
         sender: null,
-        createdAt: BIRTH + number,
+        createdAt: CREATED_AT + number,
       };
     };
     const add = async (number: number, to = device): Promise<number> => {
@@ -41,8 +41,8 @@ export function describeDeviceCommands(
       return index;
     };
     const waiting = async () => (await fixture.store.deviceCommands(device)).map(({ index }) => index);
-    const settle = (settled: { given?: readonly number[]; seen?: readonly number[] }) =>
-      fixture.store.acknowledgeDeviceCommands(device, { given: [], seen: [], givenAt: BIRTH + 9, ...settled });
+    const acknowledge = (settled: { given?: readonly number[]; seen?: readonly number[] }) =>
+      fixture.store.acknowledgeDeviceCommands(device, { given: [], seen: [], givenAt: CREATED_AT + 9, ...settled });
 
     it('queues messages in order, separately for each device', async () => {
       const sender = hexOf(0xd0, 2, 16);
@@ -67,7 +67,7 @@ export function describeDeviceCommands(
       for (let number = 0; number < DEVICE_COMMANDS_MAX; number += 1) indices.push(await add(number));
       expect(await fixture.store.addDeviceCommand(messageOf(DEVICE_COMMANDS_MAX))).toBeUndefined();
       expect(await waiting()).toEqual(indices);
-      await settle({ seen: indices.slice(0, 1) });
+      await acknowledge({ seen: indices.slice(0, 1) });
       expect(await waiting()).toEqual([...indices.slice(1), await add(DEVICE_COMMANDS_MAX)].slice(0, -1));
       expect(await waiting()).toHaveLength(DEVICE_COMMANDS_MAX);
     });
@@ -75,21 +75,21 @@ export function describeDeviceCommands(
     it('stores large messages intact and applies the size limit', async () => {
       const payload = 'x'.repeat(DEVICE_COMMAND_CHARACTERS_MAX);
       const put = (number: number) => fixture.store.addDeviceCommand({ ...messageOf(number), payload });
-      const room = Math.ceil(DEVICE_QUEUE_CHARACTERS_MAX / payload.length);
-      for (let number = 0; number < room; number += 1) expect(await put(number)).toBeGreaterThan(0);
-      expect(await put(room)).toBeUndefined();
+      const capacity = Math.ceil(DEVICE_QUEUE_CHARACTERS_MAX / payload.length);
+      for (let number = 0; number < capacity; number += 1) expect(await put(number)).toBeGreaterThan(0);
+      expect(await put(capacity)).toBeUndefined();
       const kept = await fixture.store.deviceCommands(device);
-      expect(kept.map((one) => one.payload === payload)).toEqual(Array(room).fill(true));
+      expect(kept.map((one) => one.payload === payload)).toEqual(Array(capacity).fill(true));
     });
 
     it('keeps a delivered message until it is acknowledged, and a late delivery does not restore it', async () => {
       const [first, second] = [await add(1), await add(2)];
-      await settle({ given: [first] });
+      await acknowledge({ given: [first] });
       const givenAt = async () => (await fixture.store.deviceCommands(device)).map((one) => one.givenAt);
-      expect(await givenAt()).toEqual([BIRTH + 9, null]);
-      await settle({ given: [second], seen: [first] });
-      await settle({ given: [first], seen: [first] });
-      await settle({ given: [first] });
+      expect(await givenAt()).toEqual([CREATED_AT + 9, null]);
+      await acknowledge({ given: [second], seen: [first] });
+      await acknowledge({ given: [first], seen: [first] });
+      await acknowledge({ given: [first] });
       expect(await waiting()).toEqual([second]);
     });
 

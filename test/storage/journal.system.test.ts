@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { entriesOf, type JournalEntry } from '../../app/storage/journal/entries.ts';
 import { openJournal } from '../../app/storage/journal/journal.ts';
-import { readSummary, silentJournals } from '../../operator/ring/restore/journals.ts';
-import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../tools/moto/moto.ts';
+import { findStaleJournals, readSummary } from '../../operator/ring/restore/journals.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
 
 const uid = 'ab'.repeat(16);
 const DAY_MS = 86_400_000;
@@ -24,28 +24,28 @@ beforeAll(async () => {
     operation: 'CreateLogGroup',
     parameters: { logGroupName: '/journal' },
   });
-}, MOTO_START_MS_MAX);
+}, MOTO_START_TIMEOUT_MS);
 afterAll(async () => {
   rmSync(folder, { recursive: true });
   await moto?.stop();
 });
 
-async function all(place: string) {
+async function all(location: string) {
   const entries: JournalEntry[] = [];
-  for await (const entry of openJournal(place).read(0)) entries.push(entry);
+  for await (const entry of openJournal(location).read(0)) entries.push(entry);
   return entries;
 }
 
 test.each([
   ['a file', `file:${folder}/both`],
   ['a log group', `${GROUPS}/journal`],
-])('%s returns the entries of two writers at any age, without logins or emails', async (_kind, place) => {
-  expect(await all(place)).toEqual([]);
+])('%s returns the entries of two writers at any age, without logins or emails', async (_kind, location) => {
+  expect(await all(location)).toEqual([]);
   const details = { email: 'me@example.org', generation: 7 };
-  await openJournal(place).append(entriesOf([{ kind: 'login', uid, at: 1, details }]));
+  await openJournal(location).append(entriesOf([{ kind: 'login', uid, at: 1, details }]));
   for (const kind of ['verified', 'reset'] as const)
-    await openJournal(place).append(entriesOf([{ kind, uid, at: 2, details }]));
-  expect(await all(place)).toEqual([
+    await openJournal(location).append(entriesOf([{ kind, uid, at: 2, details }]));
+  expect(await all(location)).toEqual([
     { kind: 'verified', uid, at: 2 },
     { kind: 'reset', uid, at: 2, generation: 7 },
   ]);
@@ -65,9 +65,9 @@ test.each([
   ['has been silent for that long', [20, 30], 20, undefined],
   ['was not written since', [40, 50], 55, undefined],
 ])('whether a journal covers a backup when it %s', async (how, beats, backupDay, summary) => {
-  const place = `file:${folder}/${how}`;
-  await openJournal(place).append(beats.map((day) => ({ kind: 'heartbeat', at: day * DAY_MS })));
-  expect(await readSummary(place, { from: backupDay * DAY_MS, now: 60 * DAY_MS })).toEqual(
+  const location = `file:${folder}/${how}`;
+  await openJournal(location).append(beats.map((day) => ({ kind: 'heartbeat', at: day * DAY_MS })));
+  expect(await readSummary(location, { from: backupDay * DAY_MS, now: 60 * DAY_MS })).toEqual(
     summary && { until: 50 * DAY_MS, deletions: 0, passwords: 0, ...summary },
   );
 });
@@ -76,7 +76,7 @@ test('reports a journal that is stale or missing', async () => {
   const now = Date.now();
   await openJournal(`file:${folder}/well`).append([{ kind: 'heartbeat', at: now - 300_000 }]);
   const journals = new Map(Object.entries({ a: `file:${folder}/well`, b: `file:${folder}/none`, c: `${GROUPS}/none` }));
-  expect(await silentJournals({ journals }, now)).toMatchObject([
+  expect(await findStaleJournals({ journals }, now)).toMatchObject([
     { node: 'b', what: 'has not written its journal for an hour' },
     { node: 'c', what: expect.stringContaining('cannot be read') },
   ]);

@@ -8,7 +8,7 @@ import { createLazyStore, openAtStart } from '../../app/storage/lazy-store.ts';
 import { withFakeTimers } from '../support/fake-timers.ts';
 import { until } from '../support/until.ts';
 
-function make({ failures = 0, retryMsMax = 250 } = {}) {
+function setup({ failures = 0, retryMsMax = 250 } = {}) {
   const counts = { opened: 0, closed: 0 };
   const clock = { now: 0 };
   const reasons: string[] = [];
@@ -33,14 +33,14 @@ function make({ failures = 0, retryMsMax = 250 } = {}) {
 }
 
 test('opens once on first use, even with concurrent callers', async () => {
-  const { store, counts } = make();
+  const { store, counts } = setup();
   expect(counts.opened).toBe(0);
   expect(await Promise.all([1, 2, 3].map((value) => store.double(value)))).toEqual([2, 4, 6]);
   expect(counts.opened).toBe(1);
 });
 
 test('rejects calls while opening fails, and retries only after the backoff', async () => {
-  const { store, counts, clock } = make({ failures: 2 });
+  const { store, counts, clock } = setup({ failures: 2 });
   await expect(store.double(1)).rejects.toThrow(StoreUnavailable);
   clock.now += 249;
   await expect(store.double(1)).rejects.toThrow(StoreUnavailable);
@@ -53,7 +53,7 @@ test('rejects calls while opening fails, and retries only after the backoff', as
 });
 
 test('doubles the backoff up to its cap', async () => {
-  const { store, counts, clock } = make({ failures: 1000, retryMsMax: 1000 });
+  const { store, counts, clock } = setup({ failures: 1000, retryMsMax: 1000 });
   const attemptsAt: number[] = [];
   for (clock.now = 0; clock.now < 5000; clock.now += 50) {
     const before = counts.opened;
@@ -97,7 +97,7 @@ test('includes the public reason in each error', async () => {
 });
 
 test('logs the cause once per minute, and does not attach it to errors', async () => {
-  const { store, counts, clock, reasons } = make({ failures: 1000 });
+  const { store, counts, clock, reasons } = setup({ failures: 1000 });
   for (const time of [0, 250, 59_750, 60_000, 119_999]) {
     clock.now = time;
     const refusal = await store.double(1).catch((error: unknown) => error);
@@ -109,23 +109,23 @@ test('logs the cause once per minute, and does not attach it to errors', async (
 });
 
 test("passes the open store's errors through unchanged", async () => {
-  await expect(make().store.fail()).rejects.toThrow(RangeError);
+  await expect(setup().store.fail()).rejects.toThrow(RangeError);
 });
 
 test('rejects calls and does not reopen after close', async () => {
-  const { store, counts } = make();
+  const { store, counts } = setup();
   await store.double(1);
   await store.close();
   await expect(store.double(1)).rejects.toThrow(StoreUnavailable);
   expect(counts).toEqual({ opened: 1, closed: 1 });
-  const unopened = make();
+  const unopened = setup();
   await unopened.store.close();
   await expect(unopened.store.double(1)).rejects.toThrow(StoreUnavailable);
   expect(unopened.counts).toEqual({ opened: 0, closed: 0 });
 });
 
 test('is not thenable, so awaiting it does not open it', async () => {
-  const { store, counts } = make();
+  const { store, counts } = setup();
   await store;
   expect(counts.opened).toBe(0);
 });

@@ -3,13 +3,13 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { type MailStore, minuteOf, type QueuedMail } from '../../app/storage/mail-ports.ts';
 import type { AccountStore } from '../../app/storage/ports.ts';
-import { BIRTH, freshRecords, hexOf } from './records.ts';
+import { CREATED_AT, freshRecords, hexOf } from './records.ts';
 import type { OpenedStore } from './store-conformance.ts';
 
 const MINUTE_MS = 60_000;
 const MANY = { waitingMax: 1000 };
 
-export function describeMailSteps(name: string, open: () => Promise<OpenedStore>): void {
+export function describeMailOperations(name: string, open: () => Promise<OpenedStore>): void {
   describe(`${name}: email queue`, () => {
     let opened: OpenedStore;
     let store: AccountStore;
@@ -25,7 +25,7 @@ export function describeMailSteps(name: string, open: () => Promise<OpenedStore>
       uid: hexOf(0xa0, number, 16),
       kind: 'verify-email',
       sealed: `a.${number}`,
-      takenAt: BIRTH,
+      takenAt: CREATED_AT,
       ...changes,
     });
     const waiting = (mail: QueuedMail, { after = '', limit = 100 } = {}) =>
@@ -37,7 +37,7 @@ export function describeMailSteps(name: string, open: () => Promise<OpenedStore>
 
     test('lists an email under its enqueue minute until it is sent', async () => {
       const mail = await add(mailOf(1));
-      const later = await add(mailOf(2, { takenAt: BIRTH + MINUTE_MS }));
+      const later = await add(mailOf(2, { takenAt: CREATED_AT + MINUTE_MS }));
       expect(await waiting(mail)).toEqual([mail]);
       await store.endMail(mail);
       await store.endMail(mail);
@@ -59,7 +59,7 @@ export function describeMailSteps(name: string, open: () => Promise<OpenedStore>
       const old = await add(mailOf(1));
       const other = await add(mailOf(1, { id: hexOf(0xe0, 3, 16), kind: 'password-changed' }));
       const newest = await add(mailOf(1, { id: hexOf(0xe0, 2, 16), sealed: 'a.02' }));
-      await store.failMail(old, { failedAt: BIRTH + 1, isLast: true });
+      await store.failMail(old, { failedAt: CREATED_AT + 1, isLast: true });
       await store.endMail(old);
       expect(await waiting(old)).toEqual([newest, other]);
       expect(await store.mailFailedAt(newest)).toBeUndefined();
@@ -68,14 +68,14 @@ export function describeMailSteps(name: string, open: () => Promise<OpenedStore>
     test('reports the last failure until the email is sent or replaced', async () => {
       const mail = await add(mailOf(1));
       expect(await store.mailFailedAt(mail)).toBeUndefined();
-      for (const failedAt of [BIRTH + 1, BIRTH + 2]) await store.failMail(mail, { failedAt, isLast: false });
-      expect(await store.mailFailedAt(mail)).toBe(BIRTH + 2);
+      for (const failedAt of [CREATED_AT + 1, CREATED_AT + 2]) await store.failMail(mail, { failedAt, isLast: false });
+      expect(await store.mailFailedAt(mail)).toBe(CREATED_AT + 2);
       expect(await waiting(mail)).toEqual([mail]);
       await store.endMail(mail);
       expect(await store.mailFailedAt(mail)).toBeUndefined();
       const next = await add(mailOf(1, { id: hexOf(0xe0, 2, 16) }));
-      await store.failMail(next, { failedAt: BIRTH + 3, isLast: true });
-      expect(await store.mailFailedAt(next)).toBe(BIRTH + 3);
+      await store.failMail(next, { failedAt: CREATED_AT + 3, isLast: true });
+      expect(await store.mailFailedAt(next)).toBe(CREATED_AT + 3);
       expect(await waiting(next)).toEqual([]);
       await add(mailOf(1, { id: hexOf(0xe0, 3, 16) }));
       expect(await store.mailFailedAt(next)).toBeUndefined();
@@ -84,7 +84,7 @@ export function describeMailSteps(name: string, open: () => Promise<OpenedStore>
     describe('in a full queue', () => {
       const full: Parameters<MailStore['addMail']>[1] = { waitingMax: 3 };
       const mailAt = (number: number, kind: string, changes: Partial<QueuedMail> = {}) =>
-        mailOf(number, { kind, takenAt: BIRTH + number, ...changes });
+        mailOf(number, { kind, takenAt: CREATED_AT + number, ...changes });
 
       test('drops the oldest sign-up confirmation and marks it as failed', async () => {
         const reset = mailAt(1, 'reset-password');
@@ -112,7 +112,7 @@ export function describeMailSteps(name: string, open: () => Promise<OpenedStore>
       test('reuses the slot of a replaced or sent email', async () => {
         const resets = [1, 2, 3].map((number) => mailAt(number, 'reset-password'));
         for (const mail of resets) await store.addMail(mail, full);
-        const newest = mailAt(1, 'reset-password', { id: hexOf(0xe0, 4, 16), takenAt: BIRTH + 4 });
+        const newest = mailAt(1, 'reset-password', { id: hexOf(0xe0, 4, 16), takenAt: CREATED_AT + 4 });
         expect(await store.addMail(newest, full)).toBeUndefined();
         expect(await waiting(newest)).toEqual([...resets.slice(1), newest]);
         await store.endMail(newest);

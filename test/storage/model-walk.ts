@@ -13,7 +13,7 @@ import type {
 import { createModelStore } from './model.ts';
 import {
   accountOf,
-  BIRTH,
+  CREATED_AT,
   deviceOf,
   emailOf,
   freshRecords,
@@ -32,27 +32,27 @@ const EMAILS = 2;
  * @param open returns the store for a run, which may be reused.
  * @throws Error with the seed of a failing run.
  */
-export async function expectAsModel(open: () => AccountStore, { runs }: { runs: number }): Promise<void> {
+export async function expectMatchesModel(open: () => AccountStore, { runs }: { runs: number }): Promise<void> {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: STEPS_MAX, size: 'max' }), async (steps) => {
       freshRecords();
-      const world: World = { made: 0, accounts: [], sessions: [], tokens: [], devices: [] };
+      const state: RunState = { made: 0, accounts: [], sessions: [], tokens: [], devices: [] };
       const [store, model] = [open(), createModelStore()];
       for (const { name, ...choice } of steps) {
-        const take = STEPS[name]?.(world, choice) ?? none;
-        expect({ name, answer: await take(store) }).toEqual({ name, answer: await take(model) });
+        const action = STEPS[name]?.(state, choice) ?? none;
+        expect({ name, answer: await action(store) }).toEqual({ name, answer: await action(model) });
       }
-      expect(await holdings(store, world)).toEqual(await holdings(model, world));
+      expect(await usableState(store, state)).toEqual(await usableState(model, state));
     }),
     { numRuns: runs },
   );
 }
 
 type Model = ReturnType<typeof createModelStore>;
-type Take = (subject: Model) => Promise<unknown>;
+type Action = (subject: Model) => Promise<unknown>;
 
 /** The records created so far, including revoked ones. Later operations pick from them. */
-interface World {
+interface RunState {
   made: number;
   readonly accounts: SealedAccountRecord[];
   readonly sessions: SessionRecord[];
@@ -66,12 +66,12 @@ interface Choice {
   readonly at: number;
 }
 
-const none: Take = async () => undefined;
+const none: Action = async () => undefined;
 const events: [] = [];
 const pick = <Value>(list: readonly Value[], index: number): Value | undefined => list[index % list.length];
-const fresh = (world: World): number => {
-  world.made += 1;
-  return world.made;
+const fresh = (state: RunState): number => {
+  state.made += 1;
+  return state.made;
 };
 const make = <Value>(list: Value[], value: Value): Value => {
   list.push(value);
@@ -89,55 +89,55 @@ const generationOf = async (subject: Model, { uid, normalizedEmail }: SealedAcco
 };
 
 /** Operation generators. Each picks or adds records, and returns an action to run on both stores. */
-const STEPS: Readonly<Record<string, (world: World, choice: Choice) => Take>> = {
-  createAccount: (world, { first, second, flag, at }) => {
+const STEPS: Readonly<Record<string, (state: RunState, choice: Choice) => Action>> = {
+  createAccount: (state, { first, second, flag, at }) => {
     const normalizedEmail = emailNumber(first);
     const replaced = pick(
-      world.accounts.filter((account) => account.normalizedEmail === normalizedEmail),
+      state.accounts.filter((account) => account.normalizedEmail === normalizedEmail),
       second,
     );
     const replacesUid = flag ? replaced?.uid : undefined;
-    const account = make(world.accounts, accountOf(fresh(world), { normalizedEmail, createdAt: at }));
+    const account = make(state.accounts, accountOf(fresh(state), { normalizedEmail, createdAt: at }));
     return (subject) => subject.createAccount(account, { replacesUid, events });
   },
-  setPassword: (world, { first, second }) => {
-    const account = pick(world.accounts, first);
-    const seenGeneration = BIRTH + (second % 3);
+  setPassword: (state, { first, second }) => {
+    const account = pick(state.accounts, first);
+    const seenGeneration = CREATED_AT + (second % 3);
     const password = passwordOf(second, seenGeneration + 1);
     return account ? (subject) => subject.setPassword(account, { seenGeneration, password, events }) : none;
   },
-  markVerified: (world, { first }) => {
-    const account = pick(world.accounts, first);
+  markVerified: (state, { first }) => {
+    const account = pick(state.accounts, first);
     return account ? (subject) => subject.markVerified(account, { unlock: false, events }) : none;
   },
-  deleteAccount: (world, { first, flag: onlyUnverified, at: deadAt }) => {
-    const account = pick(world.accounts, first);
+  deleteAccount: (state, { first, flag: onlyUnverified, at: deadAt }) => {
+    const account = pick(state.accounts, first);
     return account ? (subject) => subject.deleteAccount(account, { deadAt, onlyUnverified, events }) : none;
   },
-  createSession: (world, { first }) => {
-    const account = pick(world.accounts, first);
+  createSession: (state, { first }) => {
+    const account = pick(state.accounts, first);
     if (account === undefined) return none;
-    const session = make(world.sessions, sessionOf(fresh(world), account));
+    const session = make(state.sessions, sessionOf(fresh(state), account));
     return async (subject) => {
       const generation = await generationOf(subject, account);
       if (generation !== undefined) await subject.createSession({ ...session, generation }, { ...account, events });
     };
   },
-  killSession: (world, { first, at: deadAt }) => {
-    const session = pick(world.sessions, first);
+  killSession: (state, { first, at: deadAt }) => {
+    const session = pick(state.sessions, first);
     return session ? (subject) => subject.killSession(session.storedId, { deadAt }) : none;
   },
-  registerDevice: (world, { first }) => {
-    const session = pick(world.sessions, first);
+  registerDevice: (state, { first }) => {
+    const session = pick(state.sessions, first);
     if (session === undefined) return none;
-    const device = make(world.devices, deviceOf(fresh(world), session));
+    const device = make(state.devices, deviceOf(fresh(state), session));
     // Commands call this only for live sessions.
     return async (subject) => ((await isLive(subject, session)) ? subject.registerDevice(device) : undefined);
   },
-  updateDevice: (world, { first, second, at }) => {
-    const device = pick(world.devices, first);
+  updateDevice: (state, { first, second, at }) => {
+    const device = pick(state.devices, first);
     const session = pick(
-      world.sessions.filter(({ uid }) => uid === device?.uid),
+      state.sessions.filter(({ uid }) => uid === device?.uid),
       second,
     );
     if (device === undefined || session === undefined) return none;
@@ -145,32 +145,35 @@ const STEPS: Readonly<Record<string, (world: World, choice: Choice) => Take>> = 
     const change = { uid, id, sessionStoredId: session.storedId, name: `at ${at}` };
     return async (subject) => ((await isLive(subject, session)) ? subject.updateDevice(change) : undefined);
   },
-  killDevice: (world, { first, at: deadAt }) => {
-    const device = pick(world.devices, first);
+  killDevice: (state, { first, at: deadAt }) => {
+    const device = pick(state.devices, first);
     return device ? (subject) => subject.killDevice(device, { deadAt }) : none;
   },
-  createOneTimeToken: (world, { first, second }) => {
-    const account = pick(world.accounts, first);
+  createOneTimeToken: (state, { first, second }) => {
+    const account = pick(state.accounts, first);
     const kind = pick(['keyFetchToken', 'passwordForgotToken', 'accountResetToken'] as const, second);
     if (account === undefined || kind === undefined) return none;
-    const token = make(world.tokens, tokenOf(kind, fresh(world), account));
+    const token = make(state.tokens, tokenOf(kind, fresh(state), account));
     return async (subject) => {
       const generation = await generationOf(subject, account);
       if (generation !== undefined) await subject.createOneTimeToken({ ...token, generation }, account);
     };
   },
-  takeOneTimeToken: (world, { first, at: deadAt }) => {
-    const token = pick(world.tokens, first);
+  takeOneTimeToken: (state, { first, at: deadAt }) => {
+    const token = pick(state.tokens, first);
     return token ? (subject) => subject.takeOneTimeToken(token.kind, token.storedId, { deadAt }) : none;
   },
-  spendTry: (world, { first }) => {
-    const token = pick(world.tokens, first);
+  spendTry: (state, { first }) => {
+    const token = pick(state.tokens, first);
     return token ? (subject) => subject.spendTry(token.storedId) : none;
   },
 };
 
 async function live(subject: Model, { storedId }: SessionRecord) {
-  const found = liveSession(await subject.sessionWithAccount(storedId, REQUESTER), { now: BIRTH, idleMsMax: 1000 });
+  const found = liveSession(await subject.sessionWithAccount(storedId, REQUESTER), {
+    now: CREATED_AT,
+    idleMsMax: 1000,
+  });
   return found && { token: found.token, uid: found.account.uid };
 }
 
@@ -179,14 +182,14 @@ async function isLive(subject: Model, session: SessionRecord): Promise<boolean> 
 }
 
 /** Collects the usable accounts, sessions, devices and tokens. */
-async function holdings(subject: Model, { accounts, sessions, tokens }: World) {
+async function usableState(subject: Model, { accounts, sessions, tokens }: RunState) {
   const emails = Array.from({ length: EMAILS }, (_, number) => emailNumber(number));
   return {
     accounts: await Promise.all(emails.map((email) => subject.accountByEmail(email, REQUESTER))),
     sessions: await Promise.all(sessions.map((session) => live(subject, session))),
     devices: await Promise.all(accounts.map((account) => subject.devicesOf(account))),
     tokens: await Promise.all(
-      tokens.map(({ kind, storedId }) => subject.takeOneTimeToken(kind, storedId, { deadAt: BIRTH })),
+      tokens.map(({ kind, storedId }) => subject.takeOneTimeToken(kind, storedId, { deadAt: CREATED_AT })),
     ),
   };
 }
@@ -196,5 +199,5 @@ const step = fc.record({
   first: fc.nat(20),
   second: fc.nat(20),
   flag: fc.boolean(),
-  at: fc.integer({ min: BIRTH, max: BIRTH + 9 }),
+  at: fc.integer({ min: CREATED_AT, max: CREATED_AT + 9 }),
 });

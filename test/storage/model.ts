@@ -3,7 +3,7 @@
 import type { AccountStore } from '../../app/storage/ports.ts';
 import type { OneTimeTokenRecord, SealedAccountRecord, SessionRecord } from '../../app/storage/records.ts';
 
-type ModelledSteps = Pick<
+type ModeledOperations = Pick<
   AccountStore,
   | 'createAccount'
   | 'setPassword'
@@ -22,9 +22,9 @@ type ModelledSteps = Pick<
   | 'devicesOf'
 >;
 
-type Writable<Record> = { -readonly [Member in keyof Record]: Record[Member] };
+type Writable<Record> = { -readonly [Field in keyof Record]: Record[Field] };
 
-export function createModelStore(): ModelledSteps {
+export function createModelStore(): ModeledOperations {
   const accounts = new Map<string, Writable<SealedAccountRecord>>();
   const sessions = new Map<string, Writable<SessionRecord>>();
   const tokens = new Map<string, Writable<OneTimeTokenRecord>>();

@@ -3,8 +3,8 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { RETIRED_GENERATION } from '../../app/assignments/decide-user.ts';
 import { switchUser } from '../../app/dbwriter/assignments/switch-user.ts';
-import type { RingClient } from '../../app/storage/cassandra/ring-client.ts';
-import { ofWholeAccount } from '../../app/storage/end-credentials.ts';
+import type { CassandraClient } from '../../app/storage/cassandra/ring-client.ts';
+import { forWholeAccount } from '../../app/storage/end-credentials.ts';
 import { moveNode } from '../../app/storage/move-node.ts';
 import { moveUsers } from '../../app/storage/move-users.ts';
 import type { Store } from '../../app/storage/open.ts';
@@ -18,8 +18,8 @@ import {
   type OpenedStore,
   setPassword,
 } from '../support/stores.ts';
-import { memoryRing, storeOver } from './cassandra/ring-store.ts';
-import { BIRTH } from './records.ts';
+import { memoryCluster, storeOver } from './cassandra/ring-store.ts';
+import { CREATED_AT } from './records.ts';
 import { openTemporary } from './sql/temporary.ts';
 
 const service = 'sync-1.5';
@@ -52,7 +52,7 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
   const at = (host: string, suffix = '') => `${ana.uid}${suffix}@${host}`;
   const uidAt = async (host: string, suffix = '') => (await findUser(store, at(host, suffix)))?.uid;
   /** Syncs as an earlier release did: under the host and at the node of the day. */
-  const syncAt = async (host: string, writtenAt: number | undefined, keysAt = BIRTH) => {
+  const syncAt = async (host: string, writtenAt: number | undefined, keysAt = CREATED_AT) => {
     await store.addNode(service, { node: nodeAt(host), capacity: 100 });
     const uid = await assignUser(store, at(host), { node: nodeAt(host), keysAt });
     if (writtenAt !== undefined) written.set(uid, writtenAt);
@@ -92,7 +92,10 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     await assignUser(store, at('loadtest.local'), { node: nodeAt(A) });
     await moveTo(store, B, [A]);
     expect(await findUser(store, at(B))).toMatchObject({ uid, node: other, hasNode: true });
-    expect(await findUser(store, at('loadtest.local'))).toMatchObject({ node: nodeAt(B), generation: BigInt(BIRTH) });
+    expect(await findUser(store, at('loadtest.local'))).toMatchObject({
+      node: nodeAt(B),
+      generation: BigInt(CREATED_AT),
+    });
   });
 
   test('a revocation of a node concerns the same users after nodes are merged', async () => {
@@ -146,8 +149,8 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
 
     test('a set from before a password reset is kept, and cannot be switched to', async () => {
       const old = await syncAt(A, 1);
-      await setPassword(store, ana, { generation: BIRTH + 9, isReset: true });
-      const uid = await syncAt(B, undefined, BIRTH + 9);
+      await setPassword(store, ana, { generation: CREATED_AT + 9, isReset: true });
+      const uid = await syncAt(B, undefined, CREATED_AT + 9);
       await moveTo(store, B, [A, B]);
       expect(await switchUser(store, { service, email: at(B), set: 1 })).toEqual({ outcome: 'older-keys' });
       expect([await uidAt(B), await uidAt(B, ':kept1'), await leftData(store)]).toEqual([uid, old, []]);
@@ -157,10 +160,10 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
       await syncAt(A, 1);
       const bob = await addAccount(store, 2);
       const uid = await assignUser(store, `${bob.uid}@${A}`, { node: nodeAt(A) });
-      await setPassword(store, ana, { generation: BIRTH + 9 });
+      await setPassword(store, ana, { generation: CREATED_AT + 9 });
       await deleteAccount(store, bob);
       await moveTo(store, B, [A]);
-      expect((await findUser(store, at(B)))?.generation).toBe(BigInt(BIRTH + 8));
+      expect((await findUser(store, at(B)))?.generation).toBe(BigInt(CREATED_AT + 8));
       expect(await leftData(store)).toEqual([{ email: `${bob.uid}@${B}`, uid, node: nodeAt(B) }]);
     });
 
@@ -176,11 +179,11 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     test('switch exchanges two sets and back, and old passwords stay rejected', async () => {
       const [first, second, third] = [await syncAt(A, 1), await syncAt(B, 2), await syncAt(C, 3)];
       await moveTo(store, C, [A, B, C]);
-      await setPassword(store, ana, { generation: BIRTH + 9 });
+      await setPassword(store, ana, { generation: CREATED_AT + 9 });
       const uids = async () => [await uidAt(C), await uidAt(C, ':kept1'), await uidAt(C, ':kept2')];
       expect(await switchUser(store, { service, email: at(C), set: 2 })).toEqual({ outcome: 'switched', uid: first });
       expect(await uids()).toEqual([first, second, third]);
-      expect((await findUser(store, at(C)))?.generation).toBe(BigInt(BIRTH + 8));
+      expect((await findUser(store, at(C)))?.generation).toBe(BigInt(CREATED_AT + 8));
       await switchUser(store, { service, email: at(C), set: 2 });
       expect([await uids(), await leftData(store)]).toEqual([[third, second, first], []]);
       expect(await switchUser(store, { service, email: at(C), set: 3 })).toEqual({ outcome: 'no-kept-data' });
@@ -189,7 +192,7 @@ describe.each(EMPTY_STORES)('%s', (_name, open) => {
     test('deleting the account hands all sets to the purge', async () => {
       const uids = [await syncAt(A, 1), await syncAt(B, 2), await syncAt(C, 3)];
       await moveTo(store, C, [A, B, C]);
-      await ofWholeAccount(store).retireUser(at(C));
+      await forWholeAccount(store).retireUser(at(C));
       expect((await leftData(store)).map(({ uid }) => uid).sort()).toEqual(uids);
       expect((await moveTo(store, C, [C])).kept).toEqual([]);
     });
@@ -224,8 +227,8 @@ describe.each<[string, (calls: { left: number }) => Promise<Killable>]>([
   [
     'the model of Cassandra, after each write',
     async (calls) => {
-      const ring = memoryRing();
-      const client: RingClient = dying(ring.client, calls, ['write', 'decide']);
+      const ring = memoryCluster();
+      const client: CassandraClient = dying(ring.client, calls, ['write', 'decide']);
       return { ...storeOver(ring), doomed: storeOver(ring, { client }).store };
     },
   ],

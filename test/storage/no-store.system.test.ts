@@ -5,10 +5,15 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import { LOST_NODES, LOST_PORT, prepareWithoutRing, startWithoutRing } from '../support/without-ring.ts';
+import {
+  CLOSED_PORT,
+  prepareWithoutCassandra,
+  startWithoutCassandra,
+  UNREACHABLE_NODES,
+} from '../support/without-ring.ts';
 
 const START_MS = 120_000;
-const REASON = `no Cassandra node responds in us-east-1: ${LOST_NODES.map((node) => `${node} down (connect ECONNREFUSED ${node}:${LOST_PORT})`).join(', ')}`;
+const REASON = `no Cassandra node responds in us-east-1: ${UNREACHABLE_NODES.map((node) => `${node} down (connect ECONNREFUSED ${node}:${CLOSED_PORT})`).join(', ')}`;
 const REMEDY =
   'start Cassandra; if it is running, check CASSANDRA_CONTACT_POINTS and CASSANDRA_PORT, and that the nodes are reachable from this host';
 
@@ -16,7 +21,7 @@ let folder = '';
 const children: ChildProcess[] = [];
 beforeAll(async () => {
   folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
-  await prepareWithoutRing(folder);
+  await prepareWithoutCassandra(folder);
 });
 afterAll(async () => {
   for (const child of children) child.kill('SIGKILL');
@@ -26,7 +31,7 @@ afterAll(async () => {
 test.each([['dbwriter'], ['webhead']] as const)(
   'a %s without its store stays up, fails its heartbeat and logs the cause once',
   async (role) => {
-    const { child, url: listening } = startWithoutRing(role, folder);
+    const { child, url: listening } = startWithoutCassandra(role, folder);
     children.push(child);
     let printed = '';
     for (const stream of [child.stdout, child.stderr])
@@ -49,9 +54,9 @@ test.each([['dbwriter'], ['webhead']] as const)(
     expect(child.exitCode).toBeNull();
     child.kill('SIGTERM');
     expect(await exit).toBe(0);
-    const told = printed.split('\n').filter((line) => line.includes(REASON));
-    expect(told).toHaveLength(1);
-    expect(JSON.parse(told[0] ?? '{}')).toMatchObject({
+    const logged = printed.split('\n').filter((line) => line.includes(REASON));
+    expect(logged).toHaveLength(1);
+    expect(JSON.parse(logged[0] ?? '{}')).toMatchObject({
       msg: 'the store cannot be opened',
       err: { message: expect.stringContaining(`${REASON}: ${REMEDY}`) },
     });

@@ -11,7 +11,7 @@ import type {
 } from '../../app/storage/records.ts';
 
 /** The default creation time of all records, in epoch ms. */
-export const BIRTH = 1_700_000_000_000;
+export const CREATED_AT = 1_700_000_000_000;
 
 /** The client on whose behalf tests read. */
 export const REQUESTER = { clientAddress: '192.0.2.1' };
@@ -46,9 +46,9 @@ export function accountOf(number: number, changes: Partial<SealedAccountRecord> 
     normalizedEmail: emailOf(`person${number}`),
     email: emailOf(`Person${number}`, 'Example.org'),
     verified: false,
-    generation: BIRTH,
-    keysChangedAt: BIRTH,
-    createdAt: BIRTH,
+    generation: CREATED_AT,
+    keysChangedAt: CREATED_AT,
+    createdAt: CREATED_AT,
     verifierVersion: 2,
     authSalt: hexOf(0xa1, number, 32),
     lockedAt: null,
@@ -66,8 +66,8 @@ export function sessionOf(number: number, account: SealedAccountRecord, changes:
     uid: account.uid,
     sealedHawkKey: hexOf(0xb1, number, 60),
     generation: account.generation,
-    createdAt: BIRTH,
-    lastAccessAt: BIRTH,
+    createdAt: CREATED_AT,
+    lastAccessAt: CREATED_AT,
     syncedAt: null,
     userAgent: `agent ${number}`,
     deviceId: null,
@@ -90,7 +90,7 @@ export function tokenOf(
     uid: account.uid,
     sealedHawkKey: hexOf(0xc1, number, 60),
     generation: account.generation,
-    createdAt: BIRTH,
+    createdAt: CREATED_AT,
     payload: kind === 'keyFetchToken' ? hexOf(0xc2, number, 96) : null,
     triesLeft: kind === 'passwordForgotToken' ? 3 : 0,
     deadAt: null,
@@ -105,7 +105,7 @@ export function deviceOf(number: number, session: SessionRecord, changes: Partia
     sessionStoredId: session.storedId,
     name: `device ${number}`,
     type: 'desktop',
-    createdAt: BIRTH + number,
+    createdAt: CREATED_AT + number,
     pushCallback: 'https://push.example/1',
     pushPublicKey: 'key',
     pushAuthKey: 'auth',
@@ -114,7 +114,7 @@ export function deviceOf(number: number, session: SessionRecord, changes: Partia
   };
 }
 
-export function eventOf(kind: AccountEvent['kind'], { uid }: { uid: string }, at = BIRTH): AccountEvent {
+export function eventOf(kind: AccountEvent['kind'], { uid }: { uid: string }, at = CREATED_AT): AccountEvent {
   return { kind, uid, at, details: { email: 'person@example.org', deviceCount: 1, locale: null } };
 }
 

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { openHawkKey, openWithKeyring, SealBroken, storedTokenId } from '../../app/accounts/sealing.ts';
 import { deriveToken } from '../../app/accounts/tokens.ts';
 import { CONTEXT, openEmbeddedBacking, openStoreFixture, type StoreFixture } from '../support/store-fixture.ts';
-import { liveWholeLife, secretsIn } from '../support/whole-life.ts';
+import { runAccountLifecycle, secretsIn } from '../support/whole-life.ts';
 
 const EMAIL = 'Somebody@Example.org';
 let file: string;
@@ -18,7 +18,7 @@ beforeEach(async () => {
 afterEach(() => fixture.close());
 
 test('the database files contain no account secret in any encoding', async () => {
-  const { secrets, uid } = await liveWholeLife(fixture, EMAIL);
+  const { secrets, uid } = await runAccountLifecycle(fixture, EMAIL);
   expect(secrets.size).toBeGreaterThan(40);
   fixture.transport.gone = true;
   const sent = await fixture.writer.sendForgotCode({ email: EMAIL, mail: {}, request: CONTEXT });
@@ -34,7 +34,7 @@ test('the database files contain no account secret in any encoding', async () =>
 });
 
 test('a row cannot be decrypted with stored values or with another keyring', async () => {
-  const { uid, sessionToken } = await liveWholeLife(fixture, EMAIL);
+  const { uid, sessionToken } = await runAccountLifecycle(fixture, EMAIL);
   const tokenId = deriveToken('sessionToken', Buffer.from(sessionToken, 'hex')).tokenId.toString('hex');
   const found = await fixture.reader.sessionWithAccount(storedTokenId(tokenId), CONTEXT);
   if (found === undefined) throw new Error('no session');

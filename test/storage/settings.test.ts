@@ -11,7 +11,7 @@ const SCHEMA = z
     checkStore('TEST', value, (name, message) => issues.push({ code: 'custom', input: value, path: [name], message })),
   );
 const EMBEDDED = { TEST_STORE: 'sqlite', TEST_SQLITE_FILE: '/var/lib/accounts.sqlite' };
-const RING = {
+const CASSANDRA = {
   TEST_STORE: 'cassandra',
   TEST_CASSANDRA_CONTACT_POINTS: '10.20.64.10,10.20.65.10,10.20.66.10',
   TEST_CASSANDRA_PORT: '9042',
@@ -22,7 +22,7 @@ const RING = {
 type Settings = Readonly<Record<string, string | undefined>>;
 const read = (environment: Settings) => readConfig('TEST_', SCHEMA, environment);
 
-const faultsOf = (environment: Settings): readonly string[] => {
+const findErrors = (environment: Settings): readonly string[] => {
   try {
     read(environment);
   } catch (error) {
@@ -36,7 +36,7 @@ test('reads SQLite settings', () => {
 });
 
 test('reads Cassandra settings and applies the defaults', () => {
-  expect(storeOf('TEST', read(RING))).toEqual({
+  expect(storeOf('TEST', read(CASSANDRA))).toEqual({
     STORE: 'cassandra',
     CASSANDRA_CONTACT_POINTS: ['10.20.64.10', '10.20.65.10', '10.20.66.10'],
     CASSANDRA_PORT: 9042,
@@ -50,14 +50,14 @@ test('reads Cassandra settings and applies the defaults', () => {
 });
 
 test('explains that this release does not support MySQL', () => {
-  expect(faultsOf({ TEST_STORE: 'mysql' })).toEqual([
+  expect(findErrors({ TEST_STORE: 'mysql' })).toEqual([
     'TEST_STORE: got "mysql", allowed: sqlite or cassandra (mysql is not in this release)',
   ]);
 });
 
 test('reports each missing setting with the store that needs it', () => {
-  expect(faultsOf({ TEST_STORE: 'sqlite' })).toEqual(['TEST_SQLITE_FILE: is needed by the store sqlite']);
-  expect(faultsOf({ TEST_STORE: 'cassandra' })).toEqual([
+  expect(findErrors({ TEST_STORE: 'sqlite' })).toEqual(['TEST_SQLITE_FILE: is needed by the store sqlite']);
+  expect(findErrors({ TEST_STORE: 'cassandra' })).toEqual([
     'TEST_CASSANDRA_CONTACT_POINTS: is needed by the store cassandra',
     'TEST_CASSANDRA_PORT: is needed by the store cassandra',
     'TEST_CASSANDRA_DATA_CENTRE: is needed by the store cassandra',
@@ -66,12 +66,12 @@ test('reports each missing setting with the store that needs it', () => {
 });
 
 test("rejects another store's settings without showing secret references", () => {
-  expect(faultsOf({ ...RING, TEST_SQLITE_FILE: '/f' })).toEqual([
+  expect(findErrors({ ...CASSANDRA, TEST_SQLITE_FILE: '/f' })).toEqual([
     'TEST_SQLITE_FILE: got "/f", allowed: none with the store cassandra',
   ]);
-  const { TEST_CASSANDRA_PORT, TEST_CASSANDRA_ROLE_SECRET } = RING;
+  const { TEST_CASSANDRA_PORT, TEST_CASSANDRA_ROLE_SECRET } = CASSANDRA;
   const limit = { TEST_CASSANDRA_REQUESTS_MAX: '7' };
-  expect(faultsOf({ ...EMBEDDED, TEST_CASSANDRA_PORT, TEST_CASSANDRA_ROLE_SECRET, ...limit })).toEqual([
+  expect(findErrors({ ...EMBEDDED, TEST_CASSANDRA_PORT, TEST_CASSANDRA_ROLE_SECRET, ...limit })).toEqual([
     'TEST_CASSANDRA_PORT: got "9042", allowed: none with the store sqlite',
     'TEST_CASSANDRA_ROLE_SECRET: got a value that is not shown, allowed: none with the store sqlite',
     'TEST_CASSANDRA_REQUESTS_MAX: got "7", allowed: none with the store sqlite',
@@ -95,11 +95,11 @@ test.each([
   ['TEST_CASSANDRA_CONFIRMATIONS_PER_ADDRESS_MAX', '10001', 'a whole number from 1 to 10000'],
   ['TEST_CASSANDRA_REQUEST_MS_MAX', '99', 'a whole number from 100 to 10000'],
 ])('rejects %s=%s', (name, value, allowed) => {
-  expect(faultsOf({ ...RING, [name]: value })).toEqual([`${name}: got "${value}", allowed: ${allowed}`]);
+  expect(findErrors({ ...CASSANDRA, [name]: value })).toEqual([`${name}: got "${value}", allowed: ${allowed}`]);
 });
 
 test('reports an unknown store and a relative path together', () => {
-  const faults = faultsOf({ TEST_STORE: 'redis', TEST_SQLITE_FILE: 'accounts.sqlite' });
-  expect(faults).toHaveLength(2);
-  expect(faults.join()).toMatch(/TEST_STORE: got "redis".*sqlite.*cassandra.*mysql.*TEST_SQLITE_FILE/);
+  const errors = findErrors({ TEST_STORE: 'redis', TEST_SQLITE_FILE: 'accounts.sqlite' });
+  expect(errors).toHaveLength(2);
+  expect(errors.join()).toMatch(/TEST_STORE: got "redis".*sqlite.*cassandra.*mysql.*TEST_SQLITE_FILE/);
 });

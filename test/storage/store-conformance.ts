@@ -6,7 +6,7 @@ import type { AccountStore } from '../../app/storage/ports.ts';
 import type { SealedAccountRecord } from '../../app/storage/records.ts';
 import {
   accountOf,
-  BIRTH,
+  CREATED_AT,
   deviceOf,
   emailOf,
   eventOf,
@@ -16,7 +16,7 @@ import {
   sessionOf,
   tokenOf,
 } from './records.ts';
-import { type SuiteOptions, stepTest, toleratingLostAnswers } from './suite.ts';
+import { type SuiteOptions, sequentialTest, toleratingLostResponses } from './suite.ts';
 
 /** A store with a private event feed. Its other data may be shared between tests. */
 export interface OpenedStore {
@@ -32,15 +32,19 @@ export function racing<Value>(start: (index: number) => Promise<Value>): Promise
 }
 
 /** Counts how often each outcome occurs. */
-export function countAnswers(answers: readonly string[]): Record<string, number> {
+export function countOutcomes(results: readonly string[]): Record<string, number> {
   const counts: Record<string, number> = {};
-  for (const answer of answers) counts[answer] = (counts[answer] ?? 0) + 1;
+  for (const result of results) counts[result] = (counts[result] ?? 0) + 1;
   return counts;
 }
 
-export function describeAccountSteps(name: string, open: () => Promise<OpenedStore>, options: SuiteOptions = {}): void {
-  const it = stepTest(options);
-  const orLost = toleratingLostAnswers(options);
+export function describeAccountOperations(
+  name: string,
+  open: () => Promise<OpenedStore>,
+  options: SuiteOptions = {},
+): void {
+  const it = sequentialTest(options);
+  const orLost = toleratingLostResponses(options);
   describe(`${name}: accounts`, () => {
     let opened: OpenedStore;
     let store: AccountStore;
@@ -52,7 +56,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
     afterEach(() => opened.close());
 
     const kinds = async () => (await store.eventsAfter(undefined, 100)).map(({ kind }) => kind);
-    const alive = { now: BIRTH, idleMsMax: 1000 };
+    const alive = { now: CREATED_AT, idleMsMax: 1000 };
     const isLive = async (storedId: string) =>
       liveSession(await store.sessionWithAccount(storedId, REQUESTER), alive) !== undefined;
     const create = async (number: number, changes = {}) => {
@@ -61,7 +65,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       return account;
     };
     /** An account with a session, a device and a key fetch token. */
-    const createWhole = async (number: number, changes = {}) => {
+    const createWithCredentials = async (number: number, changes = {}) => {
       const account = await create(number, changes);
       const session = sessionOf(number, account);
       await store.createSession(session, { normalizedEmail: account.normalizedEmail, events: [] });
@@ -69,7 +73,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       await store.createOneTimeToken(tokenOf('keyFetchToken', number, account), account);
       return { account, session };
     };
-    const expectNothingOf = async (account: SealedAccountRecord, number: number) => {
+    const expectDeleted = async (account: SealedAccountRecord, number: number) => {
       const { uid } = account;
       expect(await store.accountByUid(uid, REQUESTER)).toBeUndefined();
       expect(await store.sealedAccountByUid(uid, REQUESTER)).toBeUndefined();
@@ -77,7 +81,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       expect(await store.devicesOf(account)).toEqual([]);
       expect(await isLive(sessionOf(number, account).storedId)).toBe(false);
       const token = tokenOf('keyFetchToken', number, account);
-      expect(await store.takeOneTimeToken('keyFetchToken', token.storedId, { deadAt: BIRTH })).toBe(false);
+      expect(await store.takeOneTimeToken('keyFetchToken', token.storedId, { deadAt: CREATED_AT })).toBe(false);
     };
 
     it('finds an account by uid and email, with encrypted fields only in the sealed record', async () => {
@@ -99,32 +103,32 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
     });
 
     test('exactly one concurrent create gets an email, and only its account is readable', async () => {
-      const answers = await racing((index) =>
+      const results = await racing((index) =>
         store.createAccount(accountOf(index, { normalizedEmail: emailOf('one') }), {
           replacesUid: undefined,
           events: [eventOf('verified', accountOf(index))],
         }),
       );
-      expect(countAnswers(answers)).toEqual({ created: 1, 'email-taken': RACERS - 1 });
-      const winner = accountOf(answers.indexOf('created'));
+      expect(countOutcomes(results)).toEqual({ created: 1, 'email-taken': RACERS - 1 });
+      const winner = accountOf(results.indexOf('created'));
       expect((await store.accountByEmail(emailOf('one'), REQUESTER))?.uid).toBe(winner.uid);
       expect((await store.eventsAfter(undefined, 100)).map(({ uid }) => uid)).toEqual([winner.uid]);
-      for (const index of answers.keys()) {
+      for (const index of results.keys()) {
         const found = await store.accountByUid(accountOf(index).uid, REQUESTER);
         expect(found !== undefined).toBe(accountOf(index).uid === winner.uid);
       }
     });
 
     it('replacing an unverified account removes it with its sessions, tokens and devices', async () => {
-      const { account } = await createWhole(1);
+      const { account } = await createWithCredentials(1);
       const next = accountOf(2, { normalizedEmail: account.normalizedEmail });
       expect(await store.createAccount(next, { replacesUid: account.uid, events: [] })).toBe('created');
-      await expectNothingOf(account, 1);
+      await expectDeleted(account, 1);
       expect((await store.accountByEmail(account.normalizedEmail, REQUESTER))?.uid).toBe(next.uid);
     });
 
     it('never replaces a verified account', async () => {
-      const { account, session } = await createWhole(1, { verified: true });
+      const { account, session } = await createWithCredentials(1, { verified: true });
       const next = accountOf(2, { normalizedEmail: account.normalizedEmail });
       for (const replacesUid of [account.uid, undefined, '00'.repeat(16)]) {
         expect(await store.createAccount(next, { replacesUid, events: [eventOf('verified', next)] })).toBe(
@@ -138,7 +142,7 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
     });
 
     it('a failed create leaves the account that it would have replaced intact', async () => {
-      const { account, session } = await createWhole(1);
+      const { account, session } = await createWithCredentials(1);
       const holder = await create(2);
       const next = accountOf(3, { normalizedEmail: holder.normalizedEmail });
       expect(await store.createAccount(next, { replacesUid: account.uid, events: [] })).toBe('email-taken');
@@ -148,15 +152,15 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
 
     test('exactly one concurrent replacement of an unverified account succeeds', async () => {
       const old = await create(99);
-      const answers = await racing((index) =>
+      const results = await racing((index) =>
         store.createAccount(accountOf(index, { normalizedEmail: old.normalizedEmail }), {
           replacesUid: old.uid,
           events: [],
         }),
       );
-      expect(countAnswers(answers)).toEqual({ created: 1, 'email-taken': RACERS - 1 });
+      expect(countOutcomes(results)).toEqual({ created: 1, 'email-taken': RACERS - 1 });
       expect((await store.accountByEmail(old.normalizedEmail, REQUESTER))?.uid).toBe(
-        accountOf(answers.indexOf('created')).uid,
+        accountOf(results.indexOf('created')).uid,
       );
     });
 
@@ -185,8 +189,8 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
 
     it('setPassword updates all password fields and nothing else', async () => {
       const account = await create(1, { verified: true });
-      const password = passwordOf(7, BIRTH + 5);
-      const seen = { seenGeneration: BIRTH, password, events: [eventOf('reset', account)] };
+      const password = passwordOf(7, CREATED_AT + 5);
+      const seen = { seenGeneration: CREATED_AT, password, events: [eventOf('reset', account)] };
       expect(await store.setPassword(account, seen)).toBe('set');
       expect(await store.sealedAccountByUid(account.uid, REQUESTER)).toEqual({ ...account, ...password });
       expect(await kinds()).toEqual(['reset']);
@@ -194,45 +198,49 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
 
     test('stores exactly one concurrent password change per generation, with its event', async () => {
       const account = await create(1);
-      const answers = await racing((index) =>
+      const results = await racing((index) =>
         store.setPassword(account, {
-          seenGeneration: BIRTH,
-          password: passwordOf(index, BIRTH + 1 + index),
-          events: [eventOf('reset', account, BIRTH + index)],
+          seenGeneration: CREATED_AT,
+          password: passwordOf(index, CREATED_AT + 1 + index),
+          events: [eventOf('reset', account, CREATED_AT + index)],
         }),
       );
-      expect(countAnswers(answers)).toEqual({ set: 1, 'generation-moved': RACERS - 1 });
-      const winner = answers.indexOf('set');
+      expect(countOutcomes(results)).toEqual({ set: 1, 'generation-moved': RACERS - 1 });
+      const winner = results.indexOf('set');
       expect(await store.sealedAccountByUid(account.uid, REQUESTER)).toMatchObject(
-        passwordOf(winner, BIRTH + 1 + winner),
+        passwordOf(winner, CREATED_AT + 1 + winner),
       );
-      expect((await store.eventsAfter(undefined, 100)).map(({ at }) => at)).toEqual([BIRTH + winner]);
+      expect((await store.eventsAfter(undefined, 100)).map(({ at }) => at)).toEqual([CREATED_AT + winner]);
     });
 
     it('setPassword revokes older tokens and devices, including those created late with the old generation', async () => {
-      const { account, session } = await createWhole(1);
-      const set = { seenGeneration: BIRTH, password: passwordOf(1, BIRTH + 1), events: [] };
+      const { account, session } = await createWithCredentials(1);
+      const set = { seenGeneration: CREATED_AT, password: passwordOf(1, CREATED_AT + 1), events: [] };
       expect(await store.setPassword(account, set)).toBe('set');
       expect(await isLive(session.storedId)).toBe(false);
       expect(await store.devicesOf(account)).toEqual([]);
       const fetch = tokenOf('keyFetchToken', 1, account);
-      expect(await store.takeOneTimeToken('keyFetchToken', fetch.storedId, { deadAt: BIRTH })).toBe(false);
+      expect(await store.takeOneTimeToken('keyFetchToken', fetch.storedId, { deadAt: CREATED_AT })).toBe(false);
       const late = sessionOf(2, account);
       await store.createSession(late, { normalizedEmail: account.normalizedEmail, events: [] });
       const lateToken = tokenOf('accountResetToken', 2, account);
       await store.createOneTimeToken(lateToken, account);
       expect(await isLive(late.storedId)).toBe(false);
       const found = await store.oneTimeTokenWithAccount('accountResetToken', lateToken.storedId, REQUESTER);
-      expect(liveOneTimeToken(found, { now: BIRTH })).toBeUndefined();
-      const fresh = sessionOf(3, account, { generation: BIRTH + 1 });
+      expect(liveOneTimeToken(found, { now: CREATED_AT })).toBeUndefined();
+      const fresh = sessionOf(3, account, { generation: CREATED_AT + 1 });
       await store.createSession(fresh, { normalizedEmail: account.normalizedEmail, events: [] });
       expect(await isLive(fresh.storedId)).toBe(true);
     });
 
     it('setPassword rejects a deleted account and emits no event', async () => {
       const account = await create(1);
-      await store.deleteAccount(account, { deadAt: BIRTH, onlyUnverified: false, events: [] });
-      const set = { seenGeneration: BIRTH, password: passwordOf(1, BIRTH + 1), events: [eventOf('reset', account)] };
+      await store.deleteAccount(account, { deadAt: CREATED_AT, onlyUnverified: false, events: [] });
+      const set = {
+        seenGeneration: CREATED_AT,
+        password: passwordOf(1, CREATED_AT + 1),
+        events: [eventOf('reset', account)],
+      };
       expect(await store.setPassword(account, set)).toBe('unknown-account');
       expect(await store.setPassword({ ...account, uid: '00'.repeat(16) }, set)).toBe('unknown-account');
       expect(await kinds()).toEqual([]);
@@ -249,35 +257,35 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
     it('stores an email spelling only for the current generation', async () => {
       const account = await create(1);
       const spelling = emailOf('PERSON1');
-      await store.rememberSpelling(account, { generation: BIRTH, spelling });
-      const remembered = { spelling, spellingGeneration: BIRTH };
+      await store.rememberSpelling(account, { generation: CREATED_AT, spelling });
+      const remembered = { spelling, spellingGeneration: CREATED_AT };
       expect(await store.sealedAccountByEmail(account.normalizedEmail, REQUESTER)).toEqual({
         ...account,
         ...remembered,
       });
       // A password change without a spelling keeps the previous generation's.
-      const password = passwordOf(1, BIRTH + 1);
-      await store.setPassword(account, { seenGeneration: BIRTH, password, events: [] });
-      await store.rememberSpelling(account, { generation: BIRTH, spelling: emailOf('late') });
+      const password = passwordOf(1, CREATED_AT + 1);
+      await store.setPassword(account, { seenGeneration: CREATED_AT, password, events: [] });
+      await store.rememberSpelling(account, { generation: CREATED_AT, spelling: emailOf('late') });
       expect(await store.confirmedAccount(account, REQUESTER)).toEqual({ ...account, ...password, ...remembered });
-      const said = { spelling: emailOf('person1'), spellingGeneration: BIRTH + 2 };
-      const next = { ...passwordOf(2, BIRTH + 2), ...said };
-      await store.setPassword(account, { seenGeneration: BIRTH + 1, password: next, events: [] });
+      const newSpelling = { spelling: emailOf('person1'), spellingGeneration: CREATED_AT + 2 };
+      const next = { ...passwordOf(2, CREATED_AT + 2), ...newSpelling };
+      await store.setPassword(account, { seenGeneration: CREATED_AT + 1, password: next, events: [] });
       expect(await store.sealedAccountByUid(account.uid, REQUESTER)).toEqual({ ...account, ...next });
     });
 
     test('exactly one concurrent verification succeeds and emits an event', async () => {
       const account = await create(1);
-      const answers = await racing(() =>
+      const results = await racing(() =>
         store.markVerified(account, { unlock: false, events: [eventOf('verified', account)] }),
       );
-      expect(countAnswers(answers)).toEqual({ verified: 1, 'already-verified': RACERS - 1 });
+      expect(countOutcomes(results)).toEqual({ verified: 1, 'already-verified': RACERS - 1 });
       expect(await kinds()).toEqual(['verified']);
     });
 
     it('verification unlocks only on request, even if the account is already verified', async () => {
       const account = await create(1);
-      const lock = { lockedAt: BIRTH, sealedUnlockCode: 'a.01' };
+      const lock = { lockedAt: CREATED_AT, sealedUnlockCode: 'a.01' };
       await store.lockAccount(account, lock);
       await store.markVerified(account, { unlock: false, events: [] });
       expect(await store.sealedAccountByUid(account.uid, REQUESTER)).toMatchObject({ verified: true, ...lock });
@@ -290,12 +298,12 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
 
     test('exactly one concurrent lock stores its code, and unlocking is idempotent', async () => {
       const account = await create(1);
-      const answers = await racing((index) =>
-        store.lockAccount(account, { lockedAt: BIRTH + index, sealedUnlockCode: `a.0${index}` }),
+      const results = await racing((index) =>
+        store.lockAccount(account, { lockedAt: CREATED_AT + index, sealedUnlockCode: `a.0${index}` }),
       );
-      expect(countAnswers(answers)).toEqual({ locked: 1, 'already-locked': RACERS - 1 });
-      const winner = answers.indexOf('locked');
-      const locked = { lockedAt: BIRTH + winner, sealedUnlockCode: `a.0${winner}` };
+      expect(countOutcomes(results)).toEqual({ locked: 1, 'already-locked': RACERS - 1 });
+      const winner = results.indexOf('locked');
+      const locked = { lockedAt: CREATED_AT + winner, sealedUnlockCode: `a.0${winner}` };
       expect(await store.sealedAccountByUid(account.uid, REQUESTER)).toMatchObject(locked);
       await store.unlockAccount(account);
       await store.unlockAccount(account);
@@ -310,19 +318,19 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
     });
 
     test('exactly one concurrent deletion succeeds, emits an event and frees the email', async () => {
-      const { account } = await createWhole(1, { verified: true });
-      const options = { deadAt: BIRTH, onlyUnverified: false, events: [eventOf('delete', account)] };
-      const answers = await racing(() => store.deleteAccount(account, options));
-      expect(countAnswers(answers)).toEqual({ deleted: 1, 'unknown-account': RACERS - 1 });
+      const { account } = await createWithCredentials(1, { verified: true });
+      const options = { deadAt: CREATED_AT, onlyUnverified: false, events: [eventOf('delete', account)] };
+      const results = await racing(() => store.deleteAccount(account, options));
+      expect(countOutcomes(results)).toEqual({ deleted: 1, 'unknown-account': RACERS - 1 });
       expect(await kinds()).toEqual(['delete']);
-      await expectNothingOf(account, 1);
+      await expectDeleted(account, 1);
       await create(2, { normalizedEmail: account.normalizedEmail });
     });
 
     it('late writes do not restore a deleted account', async () => {
-      const { account, session } = await createWhole(1);
-      await store.deleteAccount(account, { deadAt: BIRTH, onlyUnverified: false, events: [] });
-      await store.touchSession(session.storedId, { lastAccessAt: BIRTH + 1, userAgent: 'late' });
+      const { account, session } = await createWithCredentials(1);
+      await store.deleteAccount(account, { deadAt: CREATED_AT, onlyUnverified: false, events: [] });
+      await store.touchSession(session.storedId, { lastAccessAt: CREATED_AT + 1, userAgent: 'late' });
       await store.backfillLocale(account, 'en');
       await store.unlockAccount(account);
       await store.resealSecrets(account, { seen: account.sealedSecrets, sealedSecrets: 'b.11' });
@@ -332,14 +340,14 @@ export function describeAccountSteps(name: string, open: () => Promise<OpenedSto
       const verify = { unlock: true, events: [eventOf('verified', account)] };
       expect(await store.markVerified(account, verify)).toBe('unknown-account');
       expect(await store.lockAccount(account, { lockedAt: 1, sealedUnlockCode: 'a.01' })).toBe('unknown-account');
-      await expectNothingOf(account, 1);
+      await expectDeleted(account, 1);
       expect(await isLive(lateSession.storedId)).toBe(false);
       expect(await kinds()).toEqual([]);
     });
 
     it('onlyUnverified does not delete a verified account', async () => {
-      const { account, session } = await createWhole(1, { verified: true });
-      const options = { deadAt: BIRTH, onlyUnverified: true, events: [eventOf('delete', account)] };
+      const { account, session } = await createWithCredentials(1, { verified: true });
+      const options = { deadAt: CREATED_AT, onlyUnverified: true, events: [eventOf('delete', account)] };
       expect(await store.deleteAccount(account, options)).toBe('verified-account');
       expect(await isLive(session.storedId)).toBe(true);
       expect(await kinds()).toEqual([]);

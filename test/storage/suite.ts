@@ -11,15 +11,15 @@ export interface SuiteOptions {
 }
 
 /** @returns the `test` function for sequential tests, which suites call `it`. With `racesOnly`, it is a no-op. */
-export function stepTest({ racesOnly = false }: SuiteOptions): typeof test {
+export function sequentialTest({ racesOnly = false }: SuiteOptions): typeof test {
   const leftOut = Object.assign(() => undefined, { each: () => () => undefined });
   return racesOnly ? (leftOut as unknown as typeof test) : test;
 }
 
 /** For a write that races with account deletion: after a timeout, the row may no longer show whether it was applied. */
-export function toleratingLostAnswers({ losesAnswers = false }: SuiteOptions) {
-  return <Answer>(asked: Promise<Answer>): Promise<Answer | 'lost'> =>
-    asked.catch((error: unknown) => {
+export function toleratingLostResponses({ losesAnswers = false }: SuiteOptions) {
+  return <Result>(request: Promise<Result>): Promise<Result | 'lost'> =>
+    request.catch((error: unknown) => {
       if (losesAnswers && error instanceof StoreUnavailable) return 'lost';
       throw error;
     });

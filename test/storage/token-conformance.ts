@@ -6,7 +6,7 @@ import { type AccountStore, DEVICES_MAX, SESSIONS_MAX } from '../../app/storage/
 import type { SealedAccountRecord } from '../../app/storage/records.ts';
 import {
   accountOf,
-  BIRTH,
+  CREATED_AT,
   deviceOf,
   eventOf,
   freshRecords,
@@ -16,13 +16,17 @@ import {
   sessionOf,
   tokenOf,
 } from './records.ts';
-import { countAnswers, type OpenedStore, RACERS, racing } from './store-conformance.ts';
-import { type SuiteOptions, stepTest } from './suite.ts';
+import { countOutcomes, type OpenedStore, RACERS, racing } from './store-conformance.ts';
+import { type SuiteOptions, sequentialTest } from './suite.ts';
 
 const HOUR_MS = 3_600_000;
 
-export function describeTokenSteps(name: string, open: () => Promise<OpenedStore>, options: SuiteOptions = {}): void {
-  const it = stepTest(options);
+export function describeTokenOperations(
+  name: string,
+  open: () => Promise<OpenedStore>,
+  options: SuiteOptions = {},
+): void {
+  const it = sequentialTest(options);
   describe(`${name}: tokens and devices`, () => {
     let opened: OpenedStore;
     let store: AccountStore;
@@ -36,7 +40,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
     });
     afterEach(() => opened.close());
 
-    const isLive = async (storedId: string, now = BIRTH) =>
+    const isLive = async (storedId: string, now = CREATED_AT) =>
       liveSession(await store.sessionWithAccount(storedId, REQUESTER), { now, idleMsMax: 1000 }) !== undefined;
     const createSession = async (number: number, changes = {}) => {
       const session = sessionOf(number, account, changes);
@@ -48,7 +52,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
       expect(await store.registerDevice(device)).toEqual({ outcome: 'registered' });
       return device;
     };
-    const die = { deadAt: BIRTH + 1 };
+    const revocation = { deadAt: CREATED_AT + 1 };
 
     it('reads a session with its account', async () => {
       const session = await createSession(1);
@@ -62,27 +66,27 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
 
     it('a touch never moves lastAccessAt backwards', async () => {
       const { storedId } = await createSession(1);
-      await store.touchSession(storedId, { lastAccessAt: BIRTH + 9, userAgent: null });
-      await store.touchSession(storedId, { lastAccessAt: BIRTH + 8, userAgent: 'late' });
+      await store.touchSession(storedId, { lastAccessAt: CREATED_AT + 9, userAgent: null });
+      await store.touchSession(storedId, { lastAccessAt: CREATED_AT + 8, userAgent: 'late' });
       const { token } = (await store.sessionWithAccount(storedId, REQUESTER)) ?? {};
-      expect(token).toMatchObject({ lastAccessAt: BIRTH + 9, userAgent: null });
+      expect(token).toMatchObject({ lastAccessAt: CREATED_AT + 9, userAgent: null });
     });
 
     it('a touch without syncedAt keeps the stored value', async () => {
       const { storedId } = await createSession(1);
-      await store.touchSession(storedId, { lastAccessAt: BIRTH + 1, userAgent: null, syncedAt: BIRTH + 1 });
-      await store.touchSession(storedId, { lastAccessAt: BIRTH + 2, userAgent: null });
+      await store.touchSession(storedId, { lastAccessAt: CREATED_AT + 1, userAgent: null, syncedAt: CREATED_AT + 1 });
+      await store.touchSession(storedId, { lastAccessAt: CREATED_AT + 2, userAgent: null });
       const [session] = await store.sessionsOf(account);
-      expect(session).toMatchObject({ lastAccessAt: BIRTH + 2, syncedAt: BIRTH + 1 });
+      expect(session).toMatchObject({ lastAccessAt: CREATED_AT + 2, syncedAt: CREATED_AT + 1 });
     });
 
     test('revoking a session is permanent and idempotent, and destroys its device', async () => {
       const { sessionStoredId: storedId } = await createDevice(1);
-      await racing(() => store.killSession(storedId, die));
-      await store.touchSession(storedId, { lastAccessAt: BIRTH + 9, userAgent: 'late' });
+      await racing(() => store.killSession(storedId, revocation));
+      await store.touchSession(storedId, { lastAccessAt: CREATED_AT + 9, userAgent: 'late' });
       expect((await store.sessionWithAccount(storedId, REQUESTER))?.token).toMatchObject({
-        ...die,
-        lastAccessAt: BIRTH,
+        ...revocation,
+        lastAccessAt: CREATED_AT,
       });
       expect(await store.devicesOf(account)).toEqual([]);
     });
@@ -92,26 +96,26 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
       await store.createAccount(stranger, { replacesUid: undefined, events: [] });
       await store.createSession(sessionOf(9, stranger), { normalizedEmail: stranger.normalizedEmail, events: [] });
       const old = await createSession(1);
-      const dead = await createSession(2, { createdAt: BIRTH + 1 });
+      const dead = await createSession(2, { createdAt: CREATED_AT + 1 });
       const refresh = await createSession(3, {
-        createdAt: BIRTH + 2,
+        createdAt: CREATED_AT + 2,
         clientId: '5882386c6d801776',
         scope: 'profile',
       });
-      await store.killSession(dead.storedId, die);
-      await store.touchSession(old.storedId, { lastAccessAt: BIRTH + 9, userAgent: 'later' });
+      await store.killSession(dead.storedId, revocation);
+      await store.touchSession(old.storedId, { lastAccessAt: CREATED_AT + 9, userAgent: 'later' });
       expect(await store.sessionsOf(account)).toEqual([
         refresh,
-        { ...old, lastAccessAt: BIRTH + 9, userAgent: 'later' },
+        { ...old, lastAccessAt: CREATED_AT + 9, userAgent: 'later' },
       ]);
     });
 
     it('lists the newest SESSIONS_MAX sessions, not counting revoked ones', async () => {
       for (let number = 0; number < SESSIONS_MAX + RACERS; number += RACERS)
-        await racing((index) => createSession(number + index, { createdAt: BIRTH + number + index }));
+        await racing((index) => createSession(number + index, { createdAt: CREATED_AT + number + index }));
       const newest = sessionOf(SESSIONS_MAX + RACERS - 1, account);
-      await store.killSession(newest.storedId, die);
-      const listed = (await store.sessionsOf(account)).map(({ createdAt }) => createdAt - BIRTH);
+      await store.killSession(newest.storedId, revocation);
+      const listed = (await store.sessionsOf(account)).map(({ createdAt }) => createdAt - CREATED_AT);
       expect(listed).toEqual(Array.from({ length: SESSIONS_MAX }, (_, index) => SESSIONS_MAX + RACERS - 2 - index));
     });
 
@@ -124,10 +128,10 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
         expect(found).toMatchObject({ token, account: { uid: account.uid } });
         const other = kind === 'keyFetchToken' ? 'accountResetToken' : 'keyFetchToken';
         expect(await store.oneTimeTokenWithAccount(other, token.storedId, REQUESTER)).toBeUndefined();
-        expect(await store.takeOneTimeToken(other, token.storedId, die)).toBe(false);
-        const taken = await racing(() => store.takeOneTimeToken(kind, token.storedId, die));
+        expect(await store.takeOneTimeToken(other, token.storedId, revocation)).toBe(false);
+        const taken = await racing(() => store.takeOneTimeToken(kind, token.storedId, revocation));
         expect(taken.filter(Boolean)).toHaveLength(1);
-        expect((await store.oneTimeTokenWithAccount(kind, token.storedId, REQUESTER))?.token).toMatchObject(die);
+        expect((await store.oneTimeTokenWithAccount(kind, token.storedId, REQUESTER))?.token).toMatchObject(revocation);
       },
     );
 
@@ -139,7 +143,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
           liveOneTimeToken(
             await store.oneTimeTokenWithAccount(kind, tokenOf(kind, index, account).storedId, REQUESTER),
             {
-              now: BIRTH,
+              now: CREATED_AT,
             },
           ),
         );
@@ -162,38 +166,39 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
       for (const token of tokens) {
         await store.createOneTimeToken(token, token.uid === stranger.uid ? stranger : account);
       }
-      for (const { kind, storedId } of tokens) expect(await store.takeOneTimeToken(kind, storedId, die)).toBe(true);
+      for (const { kind, storedId } of tokens)
+        expect(await store.takeOneTimeToken(kind, storedId, revocation)).toBe(true);
     });
 
     test('each concurrent wrong guess spends one try, and the token stays valid', async () => {
       const { kind, storedId } = tokenOf('passwordForgotToken', 1, account);
       await store.createOneTimeToken(tokenOf('passwordForgotToken', 1, account), account);
-      const answers = await racing(() => store.spendTry(storedId));
-      expect(countAnswers(answers.map((answer) => String(answer?.triesLeft)))).toEqual({
+      const results = await racing(() => store.spendTry(storedId));
+      expect(countOutcomes(results.map((result) => String(result?.triesLeft)))).toEqual({
         2: 1,
         1: 1,
         0: RACERS - 2,
       });
-      expect(await store.takeOneTimeToken(kind, storedId, die)).toBe(true);
+      expect(await store.takeOneTimeToken(kind, storedId, revocation)).toBe(true);
     });
 
     it('spendTry returns undefined for a used or unknown token', async () => {
       const { kind, storedId } = tokenOf('passwordForgotToken', 1, account);
       expect(await store.spendTry(storedId)).toBeUndefined();
       await store.createOneTimeToken(tokenOf('passwordForgotToken', 1, account), account);
-      expect(await store.takeOneTimeToken(kind, storedId, die)).toBe(true);
+      expect(await store.takeOneTimeToken(kind, storedId, revocation)).toBe(true);
       expect(await store.spendTry(storedId)).toBeUndefined();
     });
 
     test("exactly one concurrent registration succeeds, and the others get the winner's id", async () => {
       const session = await createSession(1);
-      const answers = await racing((index) => store.registerDevice(deviceOf(index, session)));
+      const results = await racing((index) => store.registerDevice(deviceOf(index, session)));
       const winner = deviceOf(
-        answers.findIndex(({ outcome }) => outcome === 'registered'),
+        results.findIndex(({ outcome }) => outcome === 'registered'),
         session,
       );
       const refused = { outcome: 'session-has-device', deviceId: winner.id };
-      expect(answers.filter(({ outcome }) => outcome !== 'registered')).toEqual(Array(RACERS - 1).fill(refused));
+      expect(results.filter(({ outcome }) => outcome !== 'registered')).toEqual(Array(RACERS - 1).fill(refused));
       const held = { ...session, deviceId: winner.id };
       expect(await store.devicesOf(account)).toEqual([{ device: winner, session: held }]);
       expect((await store.sessionWithAccount(session.storedId, REQUESTER))?.token).toEqual(held);
@@ -202,7 +207,7 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
     it('rejects registering or moving a device onto a revoked or unknown session', async () => {
       const device = await createDevice(1);
       const session = await createSession(2);
-      await store.killSession(session.storedId, die);
+      await store.killSession(session.storedId, revocation);
       const refused = { outcome: 'dead-session' };
       expect(await store.registerDevice(deviceOf(2, session))).toEqual(refused);
       expect(await store.registerDevice(deviceOf(2, sessionOf(3, account)))).toEqual(refused);
@@ -240,12 +245,12 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
         pushPublicKey: null,
         availableCommands: '{"send":"tab"}',
       };
-      const answers = await Promise.all(
-        Object.entries(changes).map(([member, value]) =>
-          store.updateDevice({ uid, id, sessionStoredId, [member]: value }),
+      const results = await Promise.all(
+        Object.entries(changes).map(([field, value]) =>
+          store.updateDevice({ uid, id, sessionStoredId, [field]: value }),
         ),
       );
-      expect(answers).toEqual(answers.map(() => ({ outcome: 'updated' })));
+      expect(results).toEqual(results.map(() => ({ outcome: 'updated' })));
       const [found] = await store.devicesOf(account);
       expect(found?.device).toEqual({ uid, id, sessionStoredId, ...device, ...changes });
     });
@@ -267,10 +272,10 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
     test('exactly one concurrent caller destroys a device and its session, and only within its account', async () => {
       const device = await createDevice(1);
       const foreign = { uid: accountOf(2).uid, id: device.id };
-      expect(await store.killDevice(foreign, die)).toBe('unknown-device');
+      expect(await store.killDevice(foreign, revocation)).toBe('unknown-device');
       expect(await isLive(device.sessionStoredId)).toBe(true);
-      const answers = await racing(() => store.killDevice(device, die));
-      expect(countAnswers(answers)).toEqual({ destroyed: 1, 'unknown-device': RACERS - 1 });
+      const results = await racing(() => store.killDevice(device, revocation));
+      expect(countOutcomes(results)).toEqual({ destroyed: 1, 'unknown-device': RACERS - 1 });
       expect(await isLive(device.sessionStoredId)).toBe(false);
     });
 
@@ -282,8 +287,12 @@ export function describeTokenSteps(name: string, open: () => Promise<OpenedStore
   });
 }
 
-export function describeOtherSteps(name: string, open: () => Promise<OpenedStore>, options: SuiteOptions = {}): void {
-  const it = stepTest(options);
+export function describeLimitsAndEvents(
+  name: string,
+  open: () => Promise<OpenedStore>,
+  options: SuiteOptions = {},
+): void {
+  const it = sequentialTest(options);
   describe(`${name}: limits and events`, () => {
     let opened: OpenedStore;
     let store: AccountStore;
@@ -297,14 +306,14 @@ export function describeOtherSteps(name: string, open: () => Promise<OpenedStore
     });
     afterEach(() => opened.close());
 
-    const count = (key: string, now = BIRTH) =>
+    const count = (key: string, now = CREATED_AT) =>
       store.changeLimit(key, {
         now,
         change: (record) => ({
           hits: (record?.hits ?? 0) + 1,
-          windowStartedAt: BIRTH,
+          windowStartedAt: CREATED_AT,
           blockedUntil: 0,
-          expiresAt: BIRTH + 100,
+          expiresAt: CREATED_AT + 100,
         }),
       });
 
@@ -323,28 +332,29 @@ export function describeOtherSteps(name: string, open: () => Promise<OpenedStore
     it('treats expired and cleared counters as missing', async () => {
       await count(limitKeyOf('a'));
       await count(limitKeyOf('a'));
-      expect((await count(limitKeyOf('a'), BIRTH + 100))?.hits).toBe(1);
-      expect(await store.changeLimit(limitKeyOf('a'), { now: BIRTH, change: () => undefined })).toBeUndefined();
-      expect(await store.changeLimit(limitKeyOf('a'), { now: BIRTH, change: (record) => record })).toBeUndefined();
+      expect((await count(limitKeyOf('a'), CREATED_AT + 100))?.hits).toBe(1);
+      expect(await store.changeLimit(limitKeyOf('a'), { now: CREATED_AT, change: () => undefined })).toBeUndefined();
+      expect(await store.changeLimit(limitKeyOf('a'), { now: CREATED_AT, change: (record) => record })).toBeUndefined();
     });
 
-    const tell = (at: number) =>
-      store.createSession(sessionOf(at - BIRTH + 1000, account), {
+    const emitLogin = (at: number) =>
+      store.createSession(sessionOf(at - CREATED_AT + 1000, account), {
         normalizedEmail: account.normalizedEmail,
         events: [eventOf('login', account, at)],
       });
 
     it('returns events intact and in write order, regardless of their timestamps', async () => {
-      for (const at of [BIRTH + 5, BIRTH + 3, BIRTH + 3 + 2 * HOUR_MS, BIRTH + 4]) await tell(at);
+      for (const at of [CREATED_AT + 5, CREATED_AT + 3, CREATED_AT + 3 + 2 * HOUR_MS, CREATED_AT + 4])
+        await emitLogin(at);
       const events = await store.eventsAfter(undefined, 10);
-      expect(events.map(({ at }) => at - BIRTH)).toEqual([5, 3, 3 + 2 * HOUR_MS, 4]);
+      expect(events.map(({ at }) => at - CREATED_AT)).toEqual([5, 3, 3 + 2 * HOUR_MS, 4]);
       const [{ cursor, ...first } = { cursor: '' }] = events;
-      expect(first).toEqual(eventOf('login', account, BIRTH + 5));
+      expect(first).toEqual(eventOf('login', account, CREATED_AT + 5));
       expect(cursor.length).toBeLessThanOrEqual(64);
     });
 
     it('pages through events by cursor, with repeatable pages', async () => {
-      await racing((index) => tell(BIRTH + index));
+      await racing((index) => emitLogin(CREATED_AT + index));
       const all = await store.eventsAfter(undefined, 100);
       const paged = [];
       let cursor: string | undefined;
@@ -362,9 +372,9 @@ export function describeOtherSteps(name: string, open: () => Promise<OpenedStore
     it('pruning is bounded and keeps live data', async () => {
       const session = sessionOf(1, account);
       await store.createSession(session, { normalizedEmail: account.normalizedEmail, events: [] });
-      await tell(BIRTH);
+      await emitLogin(CREATED_AT);
       const keep = { sessionIdleMs: 1000, deadRowsRetentionMs: 500, eventsRetentionMs: HOUR_MS, rowsMax: 100 };
-      expect(await store.prune({ ...keep, now: BIRTH })).toBeLessThanOrEqual(100);
+      expect(await store.prune({ ...keep, now: CREATED_AT })).toBeLessThanOrEqual(100);
       expect((await store.sessionWithAccount(session.storedId, REQUESTER))?.account?.uid).toBe(account.uid);
       expect(await store.eventsAfter(undefined, 10)).toHaveLength(1);
     });

@@ -84,7 +84,7 @@ export async function startAccountsService(options: AccountsServiceOptions = {})
     reader: fixture.reader,
     writer: fixture.writer,
     keysigner: signer.client,
-    stretcher: { stretch: stretchCheaply, close: async () => undefined },
+    stretcher: { stretch: hashCheaply, close: async () => undefined },
     limiter: createLimiter({ writer: fixture.writer, enabled: limits, exempt, now, log: SILENT }),
     push: {
       ping: (devices) => void pushed.push({ devices }),
@@ -133,7 +133,7 @@ export async function startAccountsService(options: AccountsServiceOptions = {})
   };
 }
 
-const stretchCheaply: WebheadService['stretcher']['stretch'] = async ({ authPW, authSalt, verifierVersion }) => {
+const hashCheaply: WebheadService['stretcher']['stretch'] = async ({ authPW, authSalt, verifierVersion }) => {
   const keys = await stretchPassword({
     authPW: Buffer.from(authPW, 'hex'),
     authSalt: Buffer.from(authSalt, 'hex'),

@@ -9,7 +9,7 @@ import { createInterface } from 'node:readline';
 
 /** AWS CLI v1 accepts the same commands as v2, which is not on PyPI. */
 const AWS_VERSION = '1.46.3';
-const SAID_CHARACTERS_MAX = 4_000;
+const OUTPUT_CHARACTERS_MAX = 4_000;
 
 /** A shell function that sends its arguments to a long-running CLI process and relays the output and exit code. */
 const AWS_FUNCTION = `aws() {
@@ -28,7 +28,7 @@ const SESSION_PLUGIN = `#!/bin/sh
 if [ "$1" = --version ]; then echo 99.0.0.0; else echo "session with $5"; fi
 `;
 
-interface Ran {
+interface ShellResult {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
@@ -36,14 +36,14 @@ interface Ran {
 
 export interface AwsShell {
   /** Runs a bash script. Calls must not overlap. */
-  run(script: string): Promise<Ran>;
+  run(script: string): Promise<ShellResult>;
   stop(): Promise<void>;
 }
 
 /** @returns the directory of the AWS CLI's virtual environment. */
-export async function installAwsCommand(): Promise<string> {
+export async function installAwsCli(): Promise<string> {
   const folder = join(process.cwd(), '.cache', `awscli-${AWS_VERSION}`);
-  await ended(
+  await waitForInstall(
     spawn('python3', [join(process.cwd(), 'tools/moto/python_environment.py'), folder, `awscli==${AWS_VERSION}`]),
   );
   return folder;
@@ -53,7 +53,7 @@ export async function installAwsCommand(): Promise<string> {
 export async function startAwsShell(
   environment: Readonly<Record<'AWS_ENDPOINT_URL', string> & Record<string, string>>,
 ): Promise<AwsShell> {
-  const folder = await installAwsCommand();
+  const folder = await installAwsCli();
   const support = join(process.cwd(), 'test/support');
   const programs = mkdtempSync(join(tmpdir(), 'picl-idp-aws-'));
   const plugin = join(programs, 'session-manager-plugin');
@@ -87,10 +87,10 @@ export async function startAwsShell(
   };
 }
 
-async function ended(child: ReturnType<typeof spawn>): Promise<void> {
+async function waitForInstall(child: ReturnType<typeof spawn>): Promise<void> {
   let printed = '';
   child.stderr?.on('data', (chunk: Buffer) => {
-    printed = (printed + chunk).slice(-SAID_CHARACTERS_MAX);
+    printed = (printed + chunk).slice(-OUTPUT_CHARACTERS_MAX);
   });
   const [code] = await once(child, 'close');
   if (code !== 0) throw new Error(`installing the AWS CLI failed: ${printed}`);

@@ -21,7 +21,7 @@ export function bearer(kind: TokenKind, token: string): { readonly authorization
 }
 
 /** The token kind by path suffix. All other paths use a session token. */
-const SIGNER: readonly (readonly [string, TokenKind])[] = [
+const TOKEN_KIND_BY_PATH: readonly (readonly [string, TokenKind])[] = [
   ['/account/keys', 'keyFetchToken'],
   ['/password/change/finish', 'passwordChangeToken'],
   ['/account/reset', 'accountResetToken'],
@@ -37,7 +37,7 @@ export function bearerFetch(fetch: typeof globalThis.fetch): typeof globalThis.f
     const id = /^Hawk id="([0-9a-f]+)"/.exec(headers.get('authorization') ?? '')?.[1];
     if (id === undefined) return fetch(url, init);
     const { pathname } = new URL(String(url));
-    const [, kind] = SIGNER.find(([end]) => pathname.endsWith(end)) ?? ['', 'sessionToken' as const];
+    const [, kind] = TOKEN_KIND_BY_PATH.find(([end]) => pathname.endsWith(end)) ?? ['', 'sessionToken' as const];
     headers.set('authorization', `Bearer ${PREFIX_OF[kind]}_${id}`);
     return fetch(url, { ...init, headers });
   };

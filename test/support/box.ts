@@ -6,10 +6,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ServerCertificate } from '../../app/operator/firefox/certificate.ts';
 import { memoryTmpdir } from './memory-tmpdir.ts';
-import { processesBelow } from './processes.ts';
+import { descendantProcesses } from './processes.ts';
 
-const READY_MS_MAX = 60_000;
-const STOP_MS_MAX = 40_000;
+const READY_TIMEOUT_MS = 60_000;
+const STOP_TIMEOUT_MS = 40_000;
 const ROOT = process.cwd();
 
 export interface TestBox {
@@ -55,13 +55,19 @@ interface TestBoxOptions {
 }
 
 export async function startBox(options: TestBoxOptions = {}): Promise<TestBox> {
-  const { parameters = [], variables, dataFolder, readyMsMax = READY_MS_MAX, stopMsMax = STOP_MS_MAX } = options;
+  const {
+    parameters = [],
+    variables,
+    dataFolder,
+    readyMsMax = READY_TIMEOUT_MS,
+    stopMsMax = STOP_TIMEOUT_MS,
+  } = options;
   const folder = dataFolder ?? (await mkdtemp(join(options.isInMemory ? memoryTmpdir() : tmpdir(), 'picl-idp-test-')));
-  const asked = variables === undefined ? ['--data', folder, '--port', '0', '--mail-port', '0', ...parameters] : [];
-  const own = variables && { BOX_DATA_FOLDER: folder, BOX_PORT: '0', BOX_MAIL_PORT: '0', ...variables };
-  const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', 'tools/start.ts', ...asked], {
+  const args = variables === undefined ? ['--data', folder, '--port', '0', '--mail-port', '0', ...parameters] : [];
+  const boxVariables = variables && { BOX_DATA_FOLDER: folder, BOX_PORT: '0', BOX_MAIL_PORT: '0', ...variables };
+  const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', 'tools/start.ts', ...args], {
     cwd: ROOT,
-    env: { ...process.env, ...own },
+    env: { ...process.env, ...boxVariables },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   const output = { out: '', all: '' };
@@ -72,7 +78,7 @@ export async function startBox(options: TestBoxOptions = {}): Promise<TestBox> {
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
     output.all += text;
   });
-  const [, accountsUrl = '', mailUrl = ''] = await readyLine(child, { output, readyMsMax });
+  const [, accountsUrl = '', mailUrl = ''] = await waitForReadyLine(child, { output, readyMsMax });
   const urlAfter = (name: string) => new RegExp(`^${name} (\\S+)$`, 'm').exec(output.out)?.[1] ?? '';
   const tokensUrl = urlAfter('tokens');
   const hasCertificate = /^trust /m.test(output.out);
@@ -91,21 +97,21 @@ export async function startBox(options: TestBoxOptions = {}): Promise<TestBox> {
     pid: child.pid ?? 0,
     printed: () => output.out,
     logs: () => output.all,
-    processes: () => processesBelow(child.pid ?? 0),
+    processes: () => descendantProcesses(child.pid ?? 0),
     stop: async ({ keepData = false, signal = 'SIGTERM' } = {}) => {
-      const code = await ended(child, { signal, stopMsMax });
+      const code = await terminate(child, { signal, stopMsMax });
       if (!keepData) await rm(folder, { recursive: true, force: true });
       return code;
     },
     kill: async () => {
-      await ended(child, { signal: 'SIGKILL', stopMsMax });
+      await terminate(child, { signal: 'SIGKILL', stopMsMax });
     },
   };
 }
 
 const READY = /^ready (\S+)(?: (\S+))? in \d+ ms$/m;
 
-async function readyLine(
+async function waitForReadyLine(
   child: ChildProcess,
   { output, readyMsMax }: { output: { out: string; all: string }; readyMsMax: number },
 ): Promise<RegExpExecArray> {
@@ -121,7 +127,7 @@ async function readyLine(
   }
 }
 
-async function ended(
+async function terminate(
   child: ChildProcess,
   { signal, stopMsMax }: { signal: NodeJS.Signals; stopMsMax: number },
 ): Promise<number | null> {
@@ -141,7 +147,7 @@ export async function runStart(
     cwd: ROOT,
     env: { ...process.env, ...variables },
     stdio: ['ignore', 'pipe', 'pipe'],
-    timeout: READY_MS_MAX,
+    timeout: READY_TIMEOUT_MS,
   });
   const printed = { out: '', err: '' };
   child.stdout.setEncoding('utf8').on('data', (text: string) => {

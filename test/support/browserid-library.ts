@@ -5,7 +5,7 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { dsaPrivateKey } from '../../app/browserid/dsa-key.ts';
-import type { BrowserIdAlgorithm, DescribedKey } from '../../app/browserid/verification-key.ts';
+import type { BrowserIdAlgorithm, SerializedKey } from '../../app/browserid/verification-key.ts';
 import type { AssertionKey } from '../../app/loadtest/assertion-maker.ts';
 
 const load = createRequire(join(process.cwd(), 'package.json'));
@@ -56,7 +56,7 @@ export async function createSharedKey(algorithm: BrowserIdAlgorithm): Promise<Sh
   if (algorithm.startsWith('RS')) {
     const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 8 * keysize });
     const { n, e, d } = decimals(privateKey);
-    const publicKey: DescribedKey = { algorithm: 'RS', n, e };
+    const publicKey: SerializedKey = { algorithm: 'RS', n, e };
     const pair = {
       publicKey: library.loadPublicKey(JSON.stringify(publicKey)),
       secretKey: library.loadSecretKey(JSON.stringify({ ...publicKey, d })),
@@ -64,7 +64,7 @@ export async function createSharedKey(algorithm: BrowserIdAlgorithm): Promise<Sh
     return { algorithm, publicKey, privateKey, library: pair };
   }
   const pair = await promisify(library.generateKeypair)({ algorithm: 'DS', keysize });
-  const publicKey: DescribedKey & { p: string; q: string; g: string } = JSON.parse(pair.publicKey.serialize());
+  const publicKey: SerializedKey & { p: string; q: string; g: string } = JSON.parse(pair.publicKey.serialize());
   const { x }: { x: string } = JSON.parse(pair.secretKey.serialize());
   const group = { p: bytes(publicKey.p), q: bytes(publicKey.q), g: bytes(publicKey.g) };
   return { algorithm, publicKey, privateKey: dsaPrivateKey(group, bytes(x)), library: pair };
@@ -107,12 +107,12 @@ interface Verifier {
       assertion: string;
       audience: string;
       now?: Date;
-      httpRequest(domain: string, path: string, answer: HttpAnswer): void;
+      httpRequest(domain: string, path: string, respond: HttpCallback): void;
     },
     done: (error: unknown, verified: unknown) => void,
   ): void;
 }
-type HttpAnswer = (error: null, statusCode: number, headers: Record<string, string>, body: string) => void;
+type HttpCallback = (error: null, statusCode: number, headers: Record<string, string>, body: string) => void;
 
 /** Loads the verifier that relying services use. */
 export function openVerifier(): Verifier {
@@ -130,8 +130,8 @@ export function verifyByLibrary(options: {
   readonly document: unknown;
 }): Promise<unknown> {
   const { assertion, audience, document } = options;
-  const httpRequest = (_domain: string, _path: string, answer: HttpAnswer) =>
-    answer(null, 200, { 'content-type': 'application/json' }, JSON.stringify(document));
+  const httpRequest = (_domain: string, _path: string, respond: HttpCallback) =>
+    respond(null, 200, { 'content-type': 'application/json' }, JSON.stringify(document));
   return new Promise((resolve, reject) =>
     openVerifier().verify({ assertion, audience, httpRequest }, (error, verified) =>
       error === null ? resolve(verified) : reject(new Error(String(error))),

@@ -63,7 +63,7 @@ export default class ClosingLineReporter {
     process.once('exit', () => {
       if (isCi) print(['slowest files:', ...slowestFiles(results)].join('\n'));
       if (this.#skippedInCi) print(`CI=true allows no skipped test, and ${skipped} were skipped`);
-      if (!runTestsByPath && !testPathPatterns.isSet()) print(`did not run: ${commandsWithout(results).join(', ')}`);
+      if (!runTestsByPath && !testPathPatterns.isSet()) print(`did not run: ${commandsNotRun(results).join(', ')}`);
       print(`${passed} passed, ${failed} failed${skipped > 0 ? `, ${skipped} skipped` : ''}`);
     });
   }
@@ -107,14 +107,14 @@ export function failuresOf({ testResults }: Pick<Results, 'testResults'>): reado
 }
 
 /** Counts the tests that match the name pattern but did not run. */
-function skippedOf({ testResults }: Results, asked: RegExp): number {
+function skippedOf({ testResults }: Results, namePattern: RegExp): number {
   return testResults
     .flatMap((file) => file.testResults)
-    .filter(({ fullName, status }) => NOT_RUN.has(status) && asked.test(fullName)).length;
+    .filter(({ fullName, status }) => NOT_RUN.has(status) && namePattern.test(fullName)).length;
 }
 
 /** Returns the commands for the lanes in which no file ran. */
-function commandsWithout({ testResults }: Results): readonly string[] {
+function commandsNotRun({ testResults }: Results): readonly string[] {
   const ran = new Set(testResults.map(({ testFilePath }) => laneOf(testFilePath)));
   return Object.entries(LANES)
     .filter(([lane]) => !ran.has(lane as keyof typeof LANES))

@@ -22,7 +22,7 @@ interface CommandOptions {
 }
 
 /** A `firefox` wrapper on PATH. It adds the test's preferences and arguments, then runs the real browser. */
-const STAND_IN = `#!/bin/sh
+const WRAPPER_SCRIPT = `#!/bin/sh
 cat "$TEST_FOLDER/user.js" >>"$3/user.js"
 exec "$TEST_FIREFOX" $TEST_PARAMETERS "$@" 2>"$TEST_FOLDER/said"
 `;
@@ -38,7 +38,7 @@ export async function openByCommand(options: CommandOptions): Promise<OpenedFire
   const { folder, dataFolder, preferences, parameters, variables } = options;
   const programs = join(folder, 'bin');
   await mkdir(programs);
-  await writeFile(join(programs, 'firefox'), STAND_IN);
+  await writeFile(join(programs, 'firefox'), WRAPPER_SCRIPT);
   await chmod(join(programs, 'firefox'), 0o755);
   await writePreferences(folder, preferences);
   // The script that `npx picl-idp` runs.

@@ -24,7 +24,7 @@ interface Bookmark {
 }
 
 /** The Firefox modules that tests use. */
-interface Insides {
+interface FirefoxModules {
   'resource://gre/modules/FxAccounts.sys.mjs': {
     getFxAccountsSingleton(): {
       checkAccountStatus(): Promise<boolean>;
@@ -53,21 +53,21 @@ interface Insides {
     };
   };
 }
-declare const ChromeUtils: { importESModule<Name extends keyof Insides>(name: Name): Insides[Name] };
+declare const ChromeUtils: { importESModule<Name extends keyof FirefoxModules>(name: Name): FirefoxModules[Name] };
 declare const Services: { prefs: { getStringPref(name: string, otherwise: string): string } };
 declare const gSync: { disconnect(how: { confirm: boolean }): Promise<boolean> };
 declare const openPreferences: (pane: string) => Promise<void>;
 declare const gBrowser: { selectedBrowser: { contentDocument: Document | null } };
 
-export interface FirefoxInside {
+export interface FirefoxInternals {
   /**
    * Runs a function in the browser's chrome window, with access to all Firefox modules. The function is serialized, so
    * it cannot use closures. Arguments and results are passed as JSON.
    */
-  run<Parameters extends readonly unknown[], Answer>(
-    program: (...parameters: Parameters) => Answer,
+  run<Parameters extends readonly unknown[], Result>(
+    program: (...parameters: Parameters) => Result,
     ...parameters: Parameters
-  ): Promise<Awaited<Answer>>;
+  ): Promise<Awaited<Result>>;
   /** Returns undefined if no user is signed in. */
   signedInUser(): Promise<SignedInUser | undefined>;
   /** Checks the session with the accounts service, as Firefox does after a rejected request. */
@@ -87,13 +87,13 @@ export interface FirefoxInside {
   pressSignIn(): Promise<void>;
 }
 
-export function insideOf(browser: Browser): FirefoxInside {
-  const run = async <Parameters extends readonly unknown[], Answer>(
-    program: (...parameters: Parameters) => Answer,
+export function internalsOf(browser: Browser): FirefoxInternals {
+  const run = async <Parameters extends readonly unknown[], Result>(
+    program: (...parameters: Parameters) => Result,
     ...parameters: Parameters
-  ): Promise<Awaited<Answer>> => {
-    const answer = await callInside(browser, { program: String(program), parameters });
-    return (answer === undefined ? undefined : JSON.parse(answer)) as Awaited<Answer>;
+  ): Promise<Awaited<Result>> => {
+    const response = await callInChromeScope(browser, { program: String(program), parameters });
+    return (response === undefined ? undefined : JSON.parse(response)) as Awaited<Result>;
   };
   return {
     run,
@@ -101,7 +101,7 @@ export function insideOf(browser: Browser): FirefoxInside {
     checkSession: () => run(checkSession),
     sync: () => run(syncNow),
     signOut: async () => void (await run(() => gSync.disconnect({ confirm: false }))),
-    preference: (name) => run((asked: string) => Services.prefs.getStringPref(asked, ''), name),
+    preference: (name) => run((key: string) => Services.prefs.getStringPref(key, ''), name),
     addBookmark: (bookmark) => run(insertBookmark, bookmark),
     renameBookmark: (bookmark) => run(changeTitle, bookmark),
     bookmarks: () => run(readBookmarks),
@@ -182,7 +182,7 @@ interface Connected {
  * @returns the result as JSON.
  * @throws Error if the program throws.
  */
-async function callInside(
+async function callInChromeScope(
   browser: Browser,
   { program, parameters }: { readonly program: string; readonly parameters: readonly unknown[] },
 ): Promise<string | undefined> {
@@ -195,10 +195,10 @@ async function callInside(
     target: { context: window?.context },
     awaitPromise: true,
   });
-  const { result: answer, exceptionDetails } = result as {
+  const { result: response, exceptionDetails } = result as {
     result?: { value?: string };
     exceptionDetails?: { text: string };
   };
   if (exceptionDetails !== undefined) throw new Error(`inside Firefox: ${exceptionDetails.text}`);
-  return answer?.value;
+  return response?.value;
 }

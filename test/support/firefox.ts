@@ -10,19 +10,19 @@ import { acceptCertificate, type ServerCertificate } from '../../app/operator/fi
 import { findFirefox } from '../../app/operator/firefox/installed.ts';
 import {
   accountPreferences,
-  NO_GREETING,
+  NO_WELCOME_PAGES,
   type Preferences,
   writePreferences,
 } from '../../app/operator/firefox/preferences.ts';
 import { type OpenedFirefox, openByCommand } from './firefox-command.ts';
-import { type FirefoxInside, insideOf } from './firefox-inside.ts';
+import { type FirefoxInternals, internalsOf } from './firefox-inside.ts';
 import { memoryTmpdir } from './memory-tmpdir.ts';
 import { startRefusingProxy } from './refusing-proxy.ts';
 
-const START_MS_MAX = 60_000;
-const STOP_MS_MAX = 20_000;
-const PAGE_MS_MAX = 30_000;
-const ASK_EVERY_MS = 50;
+const START_TIMEOUT_MS = 60_000;
+const STOP_TIMEOUT_MS = 20_000;
+const PAGE_TIMEOUT_MS = 30_000;
+const POLL_INTERVAL_MS = 50;
 
 /** Returns whether Firefox is installed. If not, it prints a warning, or throws in CI. */
 export function hasFirefox(): boolean {
@@ -46,7 +46,7 @@ interface TestFirefoxOptions {
   readonly foundBy?: string | undefined;
 }
 
-export interface TestFirefox extends FirefoxInside {
+export interface TestFirefox extends FirefoxInternals {
   readonly browser: Browser;
   /** The blocked external requests, each as `HOST:PORT` or a URL. */
   readonly refused: readonly string[];
@@ -64,17 +64,17 @@ export async function startFirefox(options: TestFirefoxOptions): Promise<TestFir
   // Opening by command runs a script from this folder.
   const folder = await mkdtemp(join(dataFolder === undefined ? memoryTmpdir() : tmpdir(), 'picl-idp-firefox-'));
   const proxy = await startRefusingProxy();
-  const preferences = { ...AUTOMATION, ...QUIET, ...onlyThrough(proxy.port) };
-  const { child, said } =
+  const preferences = { ...AUTOMATION, ...QUIET, ...proxyPreferences(proxy.port) };
+  const { child, said: readOutput } =
     dataFolder === undefined
-      ? await openItself(folder, preferences, options)
-      : await openByCommand({ folder, dataFolder, preferences, parameters: DRIVEN, variables: VARIABLES });
-  const browser = await drive(child, said).catch(async (error: unknown) => {
+      ? await launchDirectly(folder, preferences, options)
+      : await openByCommand({ folder, dataFolder, preferences, parameters: AUTOMATION_FLAGS, variables: VARIABLES });
+  const browser = await connectDriver(child, readOutput).catch(async (error: unknown) => {
     child.kill('SIGKILL');
     await proxy.stop();
     throw error;
   });
-  const inside = insideOf(browser);
+  const inside = internalsOf(browser);
   return {
     ...inside,
     browser,
@@ -83,7 +83,7 @@ export async function startFirefox(options: TestFirefoxOptions): Promise<TestFir
       const before = new Set(browser.targets().map((target) => target.url()));
       await inside.pressSignIn();
       const isOpened = (url: string) => url.startsWith(`${accountsUrl}/`) && !before.has(url);
-      const target = await browser.waitForTarget((each) => isOpened(each.url()), { timeout: PAGE_MS_MAX });
+      const target = await browser.waitForTarget((each) => isOpened(each.url()), { timeout: PAGE_TIMEOUT_MS });
       const opened = await target.page();
       if (opened === null) throw new Error(`${target.url()} has no page`);
       return opened;
@@ -97,16 +97,16 @@ export async function startFirefox(options: TestFirefoxOptions): Promise<TestFir
 }
 
 /** The last flag gives the driver access to the privileged chrome scope. */
-const DRIVEN = ['--headless', '--remote-debugging-port=0', '--remote-allow-system-access'];
+const AUTOMATION_FLAGS = ['--headless', '--remote-debugging-port=0', '--remote-allow-system-access'];
 
-async function openItself(
+async function launchDirectly(
   folder: string,
   preferences: Preferences,
   { accountsUrl, certificate }: TestFirefoxOptions,
 ): Promise<OpenedFirefox> {
   await writePreferences(folder, { ...preferences, ...accountPreferences(accountsUrl) });
   if (certificate !== undefined) await acceptCertificate(folder, certificate);
-  const child = spawn(findFirefox() ?? 'firefox', [...DRIVEN, '--no-remote', '--profile', folder], {
+  const child = spawn(findFirefox() ?? 'firefox', [...AUTOMATION_FLAGS, '--no-remote', '--profile', folder], {
     stdio: ['ignore', 'ignore', 'pipe'],
     env: { ...process.env, ...VARIABLES },
   });
@@ -130,7 +130,7 @@ const VARIABLES = { MOZ_CRASHREPORTER_DISABLE: '1', MOZ_REMOTE_SETTINGS_DEVTOOLS
 
 /** Disables background requests and prompts. The proxy would block the requests, but Firefox waits for some of them. */
 const QUIET: Preferences = {
-  ...NO_GREETING,
+  ...NO_WELCOME_PAGES,
   'app.normandy.enabled': false,
   'browser.newtab.preload': false,
   'browser.newtabpage.activity-stream.unifiedAds.tiles.enabled': false,
@@ -155,7 +155,7 @@ const QUIET: Preferences = {
 };
 
 /** Routes all non-loopback traffic through the blocking proxy, without a direct fallback. */
-const onlyThrough = (port: number): Preferences => ({
+const proxyPreferences = (port: number): Preferences => ({
   'network.proxy.type': 1,
   'network.proxy.http': '127.0.0.1',
   'network.proxy.http_port': port,
@@ -167,22 +167,22 @@ const onlyThrough = (port: number): Preferences => ({
 
 const LISTENING = /WebDriver BiDi listening on (ws:\S+)/;
 
-async function drive(child: ChildProcess, said: OpenedFirefox['said']): Promise<Browser> {
-  const browserWSEndpoint = `${await listeningAddress(child, said)}/session`;
+async function connectDriver(child: ChildProcess, readOutput: OpenedFirefox['said']): Promise<Browser> {
+  const browserWSEndpoint = `${await listeningAddress(child, readOutput)}/session`;
   return connect({ browserWSEndpoint, protocol: 'webDriverBiDi', defaultViewport: null });
 }
 
-async function listeningAddress(child: ChildProcess, said: OpenedFirefox['said']): Promise<string> {
+async function listeningAddress(child: ChildProcess, readOutput: OpenedFirefox['said']): Promise<string> {
   let failure: string | undefined;
   child.on('error', ({ message }) => {
     failure = message;
   });
-  for (const deadline = Date.now() + START_MS_MAX; ; await wait(ASK_EVERY_MS)) {
-    const printed = await said();
+  for (const deadline = Date.now() + START_TIMEOUT_MS; ; await wait(POLL_INTERVAL_MS)) {
+    const printed = await readOutput();
     const [, found] = LISTENING.exec(printed) ?? [];
     if (found !== undefined) return found;
     if (child.exitCode !== null) failure = `it exited with ${child.exitCode}`;
-    if (Date.now() > deadline) failure = `timed out after ${START_MS_MAX} ms`;
+    if (Date.now() > deadline) failure = `timed out after ${START_TIMEOUT_MS} ms`;
     if (failure !== undefined) throw new Error(`Firefox did not start: ${failure}\n${printed}`);
   }
 }
@@ -190,7 +190,7 @@ async function listeningAddress(child: ChildProcess, said: OpenedFirefox['said']
 async function quit(child: ChildProcess, browser: Browser): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return;
   const ended = new Promise((resolve) => child.once('exit', resolve));
-  const timer = setTimeout(() => child.kill('SIGKILL'), STOP_MS_MAX);
+  const timer = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS);
   await browser.close().catch(() => undefined);
   await ended;
   clearTimeout(timer);

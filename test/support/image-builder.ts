@@ -5,54 +5,54 @@ import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { ImageKind } from '../../regions/derived.ts';
 
-interface BakeEnd {
+interface BakeResult {
   readonly status: 'AVAILABLE' | 'FAILED';
   readonly reason?: string;
 }
 
-interface Bakery {
+interface BakeBehavior {
   /** Returns the content hash tag of the deployed pipeline. */
   readonly contentHashOf: (kind: ImageKind) => string;
-  readonly bake: (region: string, kind: ImageKind) => Promise<BakeEnd>;
+  readonly bake: (region: string, kind: ImageKind) => Promise<BakeResult>;
 }
 
 export interface ImageBuilder {
   readonly url: string;
   /** Bakes since the last `begin`, each as `REGION KIND`. */
   readonly started: readonly string[];
-  begin(bakery: Bakery): void;
+  begin(behavior: BakeBehavior): void;
   stop(): Promise<void>;
 }
 
 export async function startImageBuilder(): Promise<ImageBuilder> {
   const started: string[] = [];
-  const ends = new Map<string, BakeEnd>();
-  let bakery: Bakery | undefined;
+  const results = new Map<string, BakeResult>();
+  let behavior: BakeBehavior | undefined;
 
-  const answer = async (request: IncomingMessage): Promise<unknown> => {
+  const handle = async (request: IncomingMessage): Promise<unknown> => {
     const { pathname, searchParams } = new URL(request.url ?? '', 'http://localhost');
     switch (`${request.method} ${pathname}`) {
       case 'GET /GetImagePipeline': {
         const arn = searchParams.get('imagePipelineArn') ?? '';
-        const tags = { 'picl-idp:content-hash': bakery?.contentHashOf(placeOf(arn).kind) };
+        const tags = { 'picl-idp:content-hash': behavior?.contentHashOf(parsePipelineArn(arn).kind) };
         return { imagePipeline: { arn, tags } };
       }
       case 'PUT /StartImagePipelineExecution': {
         const { imagePipelineArn } = await bodyOf(request);
-        const { region, kind } = placeOf(imagePipelineArn);
+        const { region, kind } = parsePipelineArn(imagePipelineArn);
         started.push(`${region} ${kind}`);
         const imageBuildVersionArn = `${imagePipelineArn.replace('image-pipeline', 'image')}/1.0.0/${started.length}`;
-        ends.set(imageBuildVersionArn, (await bakery?.bake(region, kind)) ?? { status: 'FAILED' });
+        results.set(imageBuildVersionArn, (await behavior?.bake(region, kind)) ?? { status: 'FAILED' });
         return { imageBuildVersionArn };
       }
       case 'GET /GetImage':
-        return { image: { state: ends.get(searchParams.get('imageBuildVersionArn') ?? '') } };
+        return { image: { state: results.get(searchParams.get('imageBuildVersionArn') ?? '') } };
       default:
         throw new Error(`the fake Image Builder does not implement ${request.method} ${pathname}`);
     }
   };
   const server = createServer((request, response) => {
-    answer(request).then(
+    handle(request).then(
       (body) => response.setHeader('content-type', 'application/json').end(JSON.stringify(body)),
       (error: Error) => response.writeHead(400).end(JSON.stringify({ message: error.message })),
     );
@@ -63,7 +63,7 @@ export async function startImageBuilder(): Promise<ImageBuilder> {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
     started,
     begin: (next) => {
-      bakery = next;
+      behavior = next;
       started.length = 0;
     },
     stop: async () => {
@@ -75,7 +75,7 @@ export async function startImageBuilder(): Promise<ImageBuilder> {
 }
 
 /** @throws Error unless the ARN belongs to one of the two release pipelines. */
-function placeOf(arn: string): { region: string; kind: ImageKind } {
+function parsePipelineArn(arn: string): { region: string; kind: ImageKind } {
   const parts = /^arn:aws:imagebuilder:([a-z0-9-]+):333333333333:image-pipeline\/picl-idp-release-(service|ring)$/.exec(
     arn,
   );

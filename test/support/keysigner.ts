@@ -11,7 +11,7 @@ import { SILENT } from './store-fixture.ts';
 export const NOW = 1_700_000_000_000;
 export const SECRET = { id: 'webhead-2', key: 'cd'.repeat(32) };
 export const PREVIOUS_SECRET = { id: 'webhead-1', key: 'ef'.repeat(32) };
-const URL_OF_IT = 'http://keysigner.internal:8080';
+const KEYSIGNER_ORIGIN = 'http://keysigner.internal:8080';
 
 export const REQUEST = {
   uid: 'a0a1a2a3a4a5a6a7a8a9aaabacadaeaf',
@@ -37,7 +37,7 @@ export function keysignerServer(
     issuer: 'https://accounts.example:9000',
     domain: 'accounts.example:9000',
     durationMsMax: 21_600_000,
-    url: URL_OF_IT,
+    url: KEYSIGNER_ORIGIN,
     webheadSecrets: { current: SECRET, previous: PREVIOUS_SECRET },
     perUid: limitOf(1000),
     perCaller: limitOf(1000),
@@ -57,7 +57,7 @@ export function limitOf(burst: number) {
  * Sends a Hawk-signed request as a webhead does.
  * @param changes `sent` and `sentTo` replace the body and URL after signing. `at` is the caller's clock.
  */
-export async function askKeysigner(
+export async function callKeysigner(
   app: FastifyInstance,
   body: string | object,
   changes: {
@@ -77,7 +77,7 @@ export async function askKeysigner(
   const hash = method === 'GET' ? hawkPayloadHash('', '') : hawkPayloadHash('application/json', text);
   const artifacts = { ts, nonce, method, resource: url, host: 'keysigner.internal', port: 8080, hash };
   const mac = hawkMac(Buffer.from(secret.key, 'hex'), artifacts);
-  const answer = await app.inject({
+  const response = await app.inject({
     method,
     url: changes.sentTo ?? url,
     headers: {
@@ -87,5 +87,5 @@ export async function askKeysigner(
     },
     ...(method === 'GET' ? {} : { payload: changes.sent ?? text }),
   });
-  return { status: answer.statusCode, body: answer.json(), headers: answer.headers };
+  return { status: response.statusCode, body: response.json(), headers: response.headers };
 }

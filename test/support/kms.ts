@@ -22,7 +22,7 @@ export async function startLocalKms(): Promise<LocalKms> {
   const arns = new Map<string, string>();
   const pairs = new Map<string, { publicKeyPem: string; privateKeyPem: string }>();
 
-  const answer = (target: string, { KeyId, Message, MessageType, SigningAlgorithm }: Record<string, string>) => {
+  const handle = (target: string, { KeyId, Message, MessageType, SigningAlgorithm }: Record<string, string>) => {
     const arn = arns.get(String(KeyId)) ?? String(KeyId);
     const pair = pairs.get(arn);
     if (pair === undefined) return { __type: 'NotFoundException' };
@@ -45,7 +45,7 @@ export async function startLocalKms(): Promise<LocalKms> {
     response.setHeader('content-type', 'application/x-amz-json-1.1');
     const body = kms.gone
       ? { __type: 'KMSInternalException' }
-      : answer(String(request.headers['x-amz-target']), JSON.parse(Buffer.concat(chunks).toString()));
+      : handle(String(request.headers['x-amz-target']), JSON.parse(Buffer.concat(chunks).toString()));
     response.writeHead(kms.gone ? 500 : '__type' in body ? 400 : 200).end(JSON.stringify(body));
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { until } from './until.ts';
 
 /** Includes downloading the jars on the first run. */
-export const OPENSEARCH_START_MS_MAX = 900_000;
+export const OPENSEARCH_START_TIMEOUT_MS = 900_000;
 
 /** Returns the server's URL. Indices are shared, so each test file must use a unique host name in its log lines. */
 export async function useOpenSearch(): Promise<string> {
@@ -18,14 +18,14 @@ export async function useOpenSearch(): Promise<string> {
     const keeper = ['--disable-warning=ExperimentalWarning', 'tools/opensearch/keeper.ts', folder, run];
     spawn(process.execPath, keeper, { stdio: 'ignore' }).unref();
   }
-  let answer = '';
-  const hasAnswer = () => {
-    answer = readAnswer(folder);
-    return answer !== '';
+  let result = '';
+  const hasResult = () => {
+    result = readStartResult(folder);
+    return result !== '';
   };
-  await until('OpenSearch', hasAnswer, { msMax: OPENSEARCH_START_MS_MAX, everyMs: 100 });
-  if (!answer.startsWith('http')) throw new Error(answer);
-  return answer;
+  await until('OpenSearch', hasResult, { msMax: OPENSEARCH_START_TIMEOUT_MS, everyMs: 100 });
+  if (!result.startsWith('http')) throw new Error(result);
+  return result;
 }
 
 /** Creates the directory, and returns false if another test file already did. */
@@ -38,7 +38,7 @@ function isFirst(folder: string): boolean {
   }
 }
 
-function readAnswer(folder: string): string {
+function readStartResult(folder: string): string {
   try {
     return readFileSync(join(folder, 'answer'), 'utf8');
   } catch {

@@ -1,11 +1,11 @@
 /** Wraps a Cassandra client to record and count the statements that it executes. */
 
-import type { RingClient, Values } from '../../app/storage/cassandra/ring-client.ts';
+import type { CassandraClient, Values } from '../../app/storage/cassandra/ring-client.ts';
 import { STATEMENTS } from '../../app/storage/cassandra/statements.ts';
 
 export type StatementName = keyof typeof STATEMENTS;
 
-export interface Asked {
+export interface RecordedStatement {
   readonly statement: StatementName;
   /** A "decision" is an LWT, either regional or global (`world`). A confirmed read is a global serial read. */
   readonly how: 'read' | 'write' | 'regional-decision' | 'confirmed-read' | 'world-decision';
@@ -24,26 +24,26 @@ export interface Cost {
 const NAMES = new Map(Object.entries(STATEMENTS).map(([name, cql]) => [cql as string, name as StatementName]));
 
 export interface RecordingClient {
-  readonly client: RingClient;
+  readonly client: CassandraClient;
   /** Returns the number of statements since the last `take`. */
   count(): number;
   /** Returns the number of statements in flight. */
-  unanswered(): number;
+  inFlight(): number;
   /** Returns the recorded statements and clears the record. */
-  take(): readonly Asked[];
+  take(): readonly RecordedStatement[];
 }
 
-export function recordingClient(client: RingClient): RecordingClient {
-  let asked: Asked[] = [];
-  let unanswered = 0;
-  const answered = <Answer>(answer: Promise<Answer>): Promise<Answer> => {
-    unanswered += 1;
+export function recordingClient(client: CassandraClient): RecordingClient {
+  let recorded: RecordedStatement[] = [];
+  let inFlight = 0;
+  const track = <Result>(answer: Promise<Result>): Promise<Result> => {
+    inFlight += 1;
     return answer.finally(() => {
-      unanswered -= 1;
+      inFlight -= 1;
     });
   };
-  const record = (cql: string, how: Asked['how'], parameters: Values) => {
-    asked.push({ statement: nameOf(cql), how, parameters });
+  const record = (cql: string, how: RecordedStatement['how'], parameters: Values) => {
+    recorded.push({ statement: nameOf(cql), how, parameters });
   };
   return {
     client: {
@@ -53,22 +53,22 @@ export function recordingClient(client: RingClient): RecordingClient {
         const how =
           confirmed === undefined ? 'read' : confirmed === 'local-serial' ? 'regional-decision' : 'confirmed-read';
         record(cql, how, parameters);
-        return answered(client.read(cql, parameters, options));
+        return track(client.read(cql, parameters, options));
       },
       write: (cql, parameters) => {
         record(cql, 'write', parameters);
-        return answered(client.write(cql, parameters));
+        return track(client.write(cql, parameters));
       },
       decide: (cql, parameters, scope) => {
         record(cql, scope === 'world' ? 'world-decision' : 'regional-decision', parameters);
-        return answered(client.decide(cql, parameters, scope));
+        return track(client.decide(cql, parameters, scope));
       },
     },
-    count: () => asked.length,
-    unanswered: () => unanswered,
+    count: () => recorded.length,
+    inFlight: () => inFlight,
     take: () => {
-      const taken = asked;
-      asked = [];
+      const taken = recorded;
+      recorded = [];
       return taken;
     },
   };
@@ -80,8 +80,8 @@ function nameOf(cql: string): StatementName {
   return name;
 }
 
-export function costOf(asked: readonly Asked[]): Cost {
-  const count = (how: Asked['how']) => asked.filter((one) => one.how === how).length;
+export function costOf(recorded: readonly RecordedStatement[]): Cost {
+  const count = (how: RecordedStatement['how']) => recorded.filter((one) => one.how === how).length;
   return {
     reads: count('read'),
     writes: count('write'),

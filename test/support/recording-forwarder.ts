@@ -17,16 +17,16 @@ export interface RecordingForwarder {
 export async function startRecordingForwarder(): Promise<RecordingForwarder> {
   const received: string[] = [];
   const forwarder = { target: '', targetsBelow: new Map<string, string>() };
-  const server = createServer(async (incoming, answer) => {
+  const server = createServer(async (incoming, reply) => {
     const { method, url = '/', headers } = incoming;
     const body = Buffer.concat(await incoming.toArray());
     received.push([`${method} ${url}`, JSON.stringify(headers), body.toString('latin1')].join('\n'));
     const [, target = forwarder.target] = [...forwarder.targetsBelow].find(([path]) => url.startsWith(path)) ?? [];
     const outgoing = forward(target + url, { method, headers }, (response) => {
-      answer.writeHead(response.statusCode ?? 502, response.rawHeaders);
-      response.pipe(answer);
+      reply.writeHead(response.statusCode ?? 502, response.rawHeaders);
+      response.pipe(reply);
     });
-    outgoing.on('error', () => answer.writeHead(502).end());
+    outgoing.on('error', () => reply.writeHead(502).end());
     outgoing.end(body);
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));

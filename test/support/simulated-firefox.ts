@@ -28,7 +28,7 @@ const CLIENT_IDS = {
   android: 'a2270f727f45f648',
   ios: '1b1a3e44c54fbb58',
 };
-const ANSWERED_BY_TELEPHONES = ['fxaccounts:fxa_status', 'fxaccounts:can_link_account'];
+const MOBILE_QUERY_COMMANDS = ['fxaccounts:fxa_status', 'fxaccounts:can_link_account'];
 const ENGINES = ['bookmarks', 'history', 'passwords', 'tabs', 'addons', 'prefs', 'addresses', 'creditcards'];
 
 export async function simulateFirefox(
@@ -36,20 +36,20 @@ export async function simulateFirefox(
   kind: FirefoxKind = 'desktop',
 ): Promise<SimulatedFirefox> {
   const verifier = randomBytes(32).toString('base64url');
-  const isTelephone = kind === 'android' || kind === 'ios';
+  const isMobile = kind === 'android' || kind === 'ios';
   const syncScope = kind === 'thunderbird' ? THUNDERBIRD_SYNC_SCOPE : SYNC_SCOPE;
   const flow = beginFlow({ clientId: CLIENT_IDS[kind], syncScope, verifier });
   const told: { command: string; data: Record<string, unknown> }[] = [];
   const query = String(new URLSearchParams({ context: 'oauth_webchannel_v1', service: 'sync', ...flow }));
   const firefox: SimulatedFirefox = { told, user: undefined, failsAt: new Set(), isClosed: false, query, verifier };
 
-  const answerTo = (command: string, { scopes }: { readonly scopes?: readonly string[] }): object => {
+  const respondTo = (command: string, { scopes }: { readonly scopes?: readonly string[] }): object => {
     if (firefox.failsAt.has(command)) return { error: { message: 'as the test wants it' } };
     if (command === 'fxaccounts:oauth_flow_begin')
       return scopes?.includes(syncScope) ? flow : { error: { message: 'Invalid scopes' } };
     if (command !== 'fxaccounts:fxa_status') return { ok: true };
     const signedInUser = firefox.user === undefined ? null : { ...firefox.user, verified: true };
-    const clientId = isTelephone ? {} : { clientId: flow.client_id };
+    const clientId = isMobile ? {} : { clientId: flow.client_id };
     return { signedInUser, ...clientId, capabilities: { engines: ENGINES } };
   };
   await context.exposeFunction('askSimulatedFirefox', (detail: string) => {
@@ -58,12 +58,12 @@ export async function simulateFirefox(
     if (firefox.isClosed) return { id, message: { errno: 2, error: 'No Such Channel' } };
     told.push({ command, data });
     firefox.isClosed = command === 'fxaccounts:logout' || command === 'fxaccounts:delete';
-    if (firefox.isClosed || (isTelephone && !ANSWERED_BY_TELEPHONES.includes(command))) return undefined;
-    const answer = { id, message: { command, messageId, data: answerTo(command, data) } };
-    if (kind === 'ios') answer.message.messageId = Number(messageId);
-    return isTelephone ? JSON.stringify(answer) : answer;
+    if (firefox.isClosed || (isMobile && !MOBILE_QUERY_COMMANDS.includes(command))) return undefined;
+    const response = { id, message: { command, messageId, data: respondTo(command, data) } };
+    if (kind === 'ios') response.message.messageId = Number(messageId);
+    return isMobile ? JSON.stringify(response) : response;
   });
-  await context.addInitScript(passOn, kind);
+  await context.addInitScript(installWebChannel, kind);
   return firefox;
 }
 
@@ -84,13 +84,13 @@ function beginFlow({ clientId, syncScope, verifier }: Readonly<Record<'clientId'
 declare const askSimulatedFirefox: (detail: string) => Promise<object | string | undefined>;
 
 /** Runs in the page. iOS accepts only objects and other clients only strings. Other messages are ignored. */
-function passOn(kind: FirefoxKind): void {
+function installWebChannel(kind: FirefoxKind): void {
   const isIos = kind === 'ios';
   if (isIos) Object.defineProperty(navigator, 'userAgent', { value: 'Mozilla/5.0 (iPhone) FxiOS/150.0 Mobile' });
   addEventListener('WebChannelMessageToChrome', async (event) => {
-    const { detail: said } = event as CustomEvent<string | object>;
-    if ((typeof said === 'object') !== isIos) return;
-    const detail = await askSimulatedFirefox(typeof said === 'object' ? JSON.stringify(said) : said);
+    const { detail: message } = event as CustomEvent<string | object>;
+    if ((typeof message === 'object') !== isIos) return;
+    const detail = await askSimulatedFirefox(typeof message === 'object' ? JSON.stringify(message) : message);
     if (detail !== undefined) dispatchEvent(new CustomEvent('WebChannelMessageToContent', { detail }));
   });
 }

@@ -28,7 +28,7 @@ interface NodeRequest {
   readonly token: Readonly<Record<string, unknown>> & { readonly uid: number };
 }
 
-export interface NodeAnswer {
+export interface NodeResponse {
   readonly status: number;
   readonly headers?: Readonly<Record<string, string>>;
   /** JSON, unless `headers` sets another content type. */
@@ -36,33 +36,35 @@ export interface NodeAnswer {
 }
 
 /** Echoes the token's payload, with the timestamp header that every storage response has. */
-export const tellToken = ({ token }: NodeRequest): NodeAnswer => ({
+export const echoToken = ({ token }: NodeRequest): NodeResponse => ({
   status: 200,
   headers: { 'x-weave-timestamp': (Date.now() / 1000).toFixed(2) },
   body: JSON.stringify(token),
 });
-const refuse = (status: number, error: string): NodeAnswer => ({ status, body: JSON.stringify({ error }) });
+const errorResponse = (status: number, error: string): NodeResponse => ({ status, body: JSON.stringify({ error }) });
 
 /**
  * Starts a node on loopback.
  * @param serve handles authenticated requests. By default it echoes the token's payload.
  */
-export async function startStorageNode(serve: (request: NodeRequest) => NodeAnswer = tellToken): Promise<StorageNode> {
-  const answer = async (request: IncomingMessage): Promise<NodeAnswer> => {
+export async function startStorageNode(
+  serve: (request: NodeRequest) => NodeResponse = echoToken,
+): Promise<StorageNode> {
+  const handle = async (request: IncomingMessage): Promise<NodeResponse> => {
     const { method = '', url: path = '' } = request;
     // The Hawk library verifies the request with the key derived from the token.
     const checked = await hawkServer
       .authenticate(request, (id: string) => credentialsOf(id, { secrets: node.secrets, node: node.url }))
       .catch((error: Error) => error);
-    if (checked instanceof Error) return refuse(401, checked.message);
+    if (checked instanceof Error) return errorResponse(401, checked.message);
     const token = checked.credentials.payload;
     const [, uid] = /^\/1\.5\/(\d{1,10})(\/|$)/.exec(path) ?? [];
-    if (Number(uid) !== token.uid) return refuse(403, 'another user');
+    if (Number(uid) !== token.uid) return errorResponse(403, 'another user');
     if (method === 'DELETE') node.deleted.push(token.uid);
     return serve({ token });
   };
   const http: Server = createServer(async (request, response) => {
-    const { status, headers, body } = await answer(request).catch((error) => refuse(500, String(error)));
+    const { status, headers, body } = await handle(request).catch((error) => errorResponse(500, String(error)));
     node.received.push({ method: request.method ?? '', path: request.url ?? '', status });
     response.writeHead(status, { 'content-type': 'application/json', ...headers }).end(body);
   });
@@ -99,9 +101,9 @@ function credentialsOf(token: string, { secrets, node }: { secrets: readonly str
  * Sends a request as a Sync client does, without a payload hash.
  * @returns the status, headers and parsed JSON body.
  */
-export async function askNode(
+export async function callStorageNode(
   token: { readonly id: string; readonly key: string; readonly api_endpoint: string },
-  { method = 'GET', path = '/info/collections', headers = {}, body }: NodeQuestion = {},
+  { method = 'GET', path = '/info/collections', headers = {}, body }: NodeCallOptions = {},
 ): Promise<{ status: number; headers: Headers; body: Record<string, unknown> }> {
   const url = token.api_endpoint + path;
   const credentials = { id: token.id, key: token.key, algorithm: 'sha256' };
@@ -111,7 +113,7 @@ export async function askNode(
   return { status: response.status, headers: response.headers, body: text === '' ? undefined : JSON.parse(text) };
 }
 
-interface NodeQuestion {
+interface NodeCallOptions {
   readonly method?: string;
   /** Relative to the user's endpoint, including the query string. */
   readonly path?: string;

@@ -119,17 +119,17 @@ export async function openStoreFixture({
     development,
     sessionIdleMs: SESSION_IDLE_MS,
   });
-  const face = remote ? await serve(commands, store, log) : { writer: commands, close: async () => undefined };
+  const endpoint = remote ? await serve(commands, store, log) : { writer: commands, close: async () => undefined };
   return {
     store,
     reader,
-    writer: face.writer,
+    writer: endpoint.writer,
     mails,
     queue,
     clock,
     transport,
     close: async () => {
-      await face.close();
+      await endpoint.close();
       await queue.stop();
       await close();
     },

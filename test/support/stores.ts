@@ -3,8 +3,8 @@
 import { SYNC_SERVICE } from '../../app/assignments/services.ts';
 import type { Store } from '../../app/storage/open.ts';
 import type { SealedAccountRecord } from '../../app/storage/records.ts';
-import { backingOver, memoryRing, storeOver } from '../storage/cassandra/ring-store.ts';
-import { accountOf, BIRTH, passwordOf } from '../storage/records.ts';
+import { backingOver, memoryCluster, storeOver } from '../storage/cassandra/ring-store.ts';
+import { accountOf, CREATED_AT, passwordOf } from '../storage/records.ts';
 import { openTemporary } from '../storage/sql/temporary.ts';
 import { openEmbeddedBacking, type StoreBacking } from './store-fixture.ts';
 
@@ -15,13 +15,13 @@ export interface OpenedStore {
 
 export const EMPTY_STORES: readonly [string, () => Promise<OpenedStore>][] = [
   ['SQLite', openTemporary],
-  ['the model of Cassandra', async () => storeOver(memoryRing())],
+  ['the model of Cassandra', async () => storeOver(memoryCluster())],
 ];
 
 /** For the accounts service, which also needs a reader. */
 export const STORES: readonly { name: string; open: () => Promise<StoreBacking> }[] = [
   { name: 'SQLite', open: openEmbeddedBacking },
-  { name: 'simulated Cassandra', open: async () => backingOver(memoryRing()) },
+  { name: 'simulated Cassandra', open: async () => backingOver(memoryCluster()) },
 ];
 
 export async function addAccount(store: Store, number: number): Promise<SealedAccountRecord> {
@@ -42,7 +42,7 @@ export async function setPassword(
 
 /** Deletes an account without an event. */
 export async function deleteAccount(store: Store, account: SealedAccountRecord): Promise<void> {
-  await store.deleteAccount(account, { deadAt: BIRTH, onlyUnverified: false, events: [] });
+  await store.deleteAccount(account, { deadAt: CREATED_AT, onlyUnverified: false, events: [] });
 }
 
 export async function findUser(store: Store, email: string) {
@@ -53,7 +53,7 @@ export async function findUser(store: Store, email: string) {
 export async function assignUser(
   store: Store,
   email: string,
-  { node, keysAt = BIRTH }: { readonly node: string; readonly keysAt?: number },
+  { node, keysAt = CREATED_AT }: { readonly node: string; readonly keysAt?: number },
 ): Promise<number> {
   const clientState = (keysAt % 256).toString(16).padStart(2, '0');
   const claims = { generation: BigInt(keysAt), keysChangedAt: BigInt(keysAt), clientState };

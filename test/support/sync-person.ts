@@ -4,15 +4,15 @@ import { createAccountsClient } from '../../app/client/client.ts';
 import { createAssertionKey, signClaims } from '../../app/loadtest/assertion-maker.ts';
 import type { TestBox } from './box.ts';
 
-export interface SyncPerson {
+export interface SyncUser {
   /** The BrowserID principal (`uid@host`) that services see. */
   readonly email: string;
   /** The user's real email address. */
   readonly mailbox: string;
-  ask(): Promise<{ status: number; body: { id: string; key: string; uid: number; api_endpoint: string } }>;
+  requestToken(): Promise<{ status: number; body: { id: string; key: string; uid: number; api_endpoint: string } }>;
 }
 
-export async function createSyncPerson(box: TestBox, mailbox: string): Promise<SyncPerson> {
+export async function createSyncUser(box: TestBox, mailbox: string): Promise<SyncUser> {
   const client = createAccountsClient({ url: box.accountsUrl });
   const { uid, sessionToken } = await client.createAccount({
     email: mailbox,
@@ -27,7 +27,7 @@ export async function createSyncPerson(box: TestBox, mailbox: string): Promise<S
   return {
     email: `${uid}@${new URL(box.accountsUrl).host}`,
     mailbox,
-    ask: async () => {
+    requestToken: async () => {
       const claims = { aud: new URL(box.tokensUrl).origin, exp: Date.now() + 60_000 };
       const headers = { authorization: `BrowserID ${certificate}~${signClaims(claims, key)}` };
       const response = await fetch(box.tokensUrl, { headers });

@@ -7,15 +7,15 @@ import type { TestBox } from './box.ts';
 import { startFirefox, type TestFirefox } from './firefox.ts';
 import { until as waitUntil } from './until.ts';
 
-const WAIT_MS_MAX = 45_000;
+const WAIT_TIMEOUT_MS = 45_000;
 
-interface Person {
+interface User {
   readonly email: string;
   readonly password: string;
 }
 
 /** Creates an account and verifies its email. */
-export async function signUp({ accountsUrl, mailUrl }: TestBox, { email, password }: Person): Promise<void> {
+export async function signUp({ accountsUrl, mailUrl }: TestBox, { email, password }: User): Promise<void> {
   const client = createAccountsClient({ url: accountsUrl });
   const { uid } = await client.createAccount({ email, password });
   const [mail] = await mailsOf(mailUrl, email, 1);
@@ -29,7 +29,7 @@ export async function signUp({ accountsUrl, mailUrl }: TestBox, { email, passwor
  */
 export async function startSyncingFirefox(
   { accountsUrl, dataFolder }: TestBox,
-  person: Person,
+  person: User,
   opened?: 'by command',
 ): Promise<TestFirefox> {
   const firefox = await startFirefox({ accountsUrl, foundBy: opened && dataFolder });
@@ -38,7 +38,7 @@ export async function startSyncingFirefox(
 }
 
 /** Signs in or reauthenticates. */
-export async function signIn(firefox: TestFirefox, person: Person): Promise<void> {
+export async function signIn(firefox: TestFirefox, person: User): Promise<void> {
   const page = await firefox.openSignIn();
   for (const [name, value] of Object.entries(person)) await page.locator(`#sign-in [name=${name}]`).fill(value);
   await page.locator('#sign-in button[type=submit]').click();
@@ -56,6 +56,6 @@ export function syncs(firefox: TestFirefox): Promise<void> {
   });
 }
 
-export function until(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
-  return waitUntil(what, holds, { msMax: WAIT_MS_MAX, everyMs: 200 });
+export function until(what: string, condition: () => Promise<boolean> | boolean): Promise<void> {
+  return waitUntil(what, condition, { msMax: WAIT_TIMEOUT_MS, everyMs: 200 });
 }

@@ -11,9 +11,9 @@ export interface TcpBalancer {
 /** @param targets returns the current target ports. It is called for each connection. */
 export async function startTcpBalancer(targets: () => readonly number[]): Promise<TcpBalancer> {
   const sockets = new Set<Socket>();
-  let turn = 0;
+  let nextIndex = 0;
 
-  const keep = (socket: Socket) => {
+  const track = (socket: Socket) => {
     sockets.add(socket);
     // Either end may be killed at any time.
     socket.on('error', () => undefined).once('close', () => sockets.delete(socket));
@@ -21,10 +21,10 @@ export async function startTcpBalancer(targets: () => readonly number[]): Promis
 
   const openNext = async (): Promise<Socket | undefined> => {
     const ports = targets();
-    turn += 1;
+    nextIndex += 1;
     for (let tries = 0; tries < ports.length; tries += 1) {
-      const target = connect(ports[(turn + tries) % ports.length] ?? 0, '127.0.0.1');
-      keep(target);
+      const target = connect(ports[(nextIndex + tries) % ports.length] ?? 0, '127.0.0.1');
+      track(target);
       const isOpen = await once(target, 'connect').then(
         () => true,
         () => false,
@@ -35,7 +35,7 @@ export async function startTcpBalancer(targets: () => readonly number[]): Promis
   };
 
   const server = createServer(async (socket) => {
-    keep(socket);
+    track(socket);
     const target = await openNext();
     if (target === undefined) {
       socket.destroy();

@@ -8,11 +8,11 @@ import { Agent } from 'undici';
 import type { SigningSecret } from '../../app/assignments/signing-secret.ts';
 import { createAssignmentCommands } from '../../app/dbwriter/assignments/assign-user.ts';
 import { type AssertionInput, createAssertionKey, makeAssertion } from '../../app/loadtest/assertion-maker.ts';
-import { createFigures, type Figures } from '../../app/platform/figures.ts';
+import { createMetrics, type Metrics } from '../../app/platform/figures.ts';
 import type { Store } from '../../app/storage/open.ts';
 import { createAssigner } from '../../app/tokenserver/assigning.ts';
 import { createMinter } from '../../app/tokenserver/minting.ts';
-import { createBrowserIdProver } from '../../app/tokenserver/proofs/browserid.ts';
+import { createBrowserIdAuthenticator } from '../../app/tokenserver/proofs/browserid.ts';
 import { createIssuers, type Issuers } from '../../app/tokenserver/proofs/issuers.ts';
 import { createTokenServer, type TokenServerOptions } from '../../app/tokenserver/server.ts';
 import { type AssertionVerifier, createAssertionVerifier } from '../../app/tokenserver/signature-verifier.ts';
@@ -29,7 +29,7 @@ const NODE_SECRET = '0123456789abcdef'.repeat(4);
 export interface TokenService {
   readonly app: FastifyInstance;
   readonly store: Store;
-  readonly figures: Figures;
+  readonly figures: Metrics;
   readonly clock: { now: number };
   /** Returns a valid assertion with the given overrides. */
   assertion(changes?: Partial<AssertionInput>): string;
@@ -60,23 +60,30 @@ export async function startTokenService(options: TokenServiceOptions = {}): Prom
   await store.addNode('sync-1.5', { node, capacity: 1000 });
   const clock = { now: Date.now() };
   const now = () => clock.now;
-  const figures = createFigures();
+  const figures = createMetrics();
   const { count } = figures;
   const issuerKey = createAssertionKey();
   const userKey = createAssertionKey();
   const secret: SigningSecret = { metricsKey: 'secret0', nodeSecrets: { kind: 'shared', secrets: [NODE_SECRET] } };
   const agent = new Agent();
   const known = new Map([[ISSUER, [JSON.stringify(issuerKey.publicKey)]]]);
-  const nobody = { trusted: new Map(), known, any: false, agent, guardedAgent: agent, now: () => performance.now() };
+  const issuerOptions = {
+    trusted: new Map(),
+    known,
+    any: false,
+    agent,
+    guardedAgent: agent,
+    now: () => performance.now(),
+  };
   const app = createTokenServer({
     log: SILENT,
     provers: {
       oauth,
-      browserid: createBrowserIdProver({
+      browserid: createBrowserIdAuthenticator({
         audience: ORIGIN,
         count,
         now,
-        issuers: issuers ?? createIssuers(nobody),
+        issuers: issuers ?? createIssuers(issuerOptions),
         verifier: verifier ?? createAssertionVerifier({ waitingMax: WAITING_MAX }),
       }),
     },

@@ -6,7 +6,7 @@
 import { createServer, request as forward, type IncomingHttpHeaders } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
-export interface WholeAws {
+export interface MotoProxy {
   readonly url: string;
   /** The parameters of the stubbed calls, by operation name. */
   readonly asked: ReadonlyMap<string, readonly unknown[]>;
@@ -21,7 +21,7 @@ interface Call {
 const RECOVERY_POINT = 'arn:aws:ec2:us-east-1::snapshot/snap-0123456789abcdef0';
 
 /** Strings are XML for Query APIs, and objects are JSON. */
-const ANSWERS: Readonly<Record<string, unknown>> = {
+const STUB_RESPONSES: Readonly<Record<string, unknown>> = {
   CancelInstanceRefresh: '<InstanceRefreshId>08b91cf7-8fa6-48af-b6a6-d227f40f1b9b</InstanceRefreshId>',
   CancelUpdateStack: '',
   // Moto's implementation of this call fails.
@@ -49,30 +49,30 @@ const CALLS_BY_PATH: readonly (readonly [RegExp, string])[] = [
   [/^GET \/backup-vaults\/[^/]+\/recovery-points\/?/, 'ListRecoveryPointsByBackupVault'],
 ];
 
-/** @param answers additional or overriding responses by operation name. A test may modify the object later. */
-export async function startWholeAws(
+/** @param overrides additional or overriding responses by operation name. A test may modify the object later. */
+export async function startMotoProxy(
   motoUrl: string,
-  answers: Readonly<Record<string, unknown>> = {},
-): Promise<WholeAws> {
+  overrides: Readonly<Record<string, unknown>> = {},
+): Promise<MotoProxy> {
   const asked = new Map<string, unknown[]>();
-  const server = createServer(async (incoming, answer) => {
+  const server = createServer(async (incoming, reply) => {
     const { method = 'GET', url = '/', headers } = incoming;
     const body = Buffer.concat(await incoming.toArray());
     const call = callOf(`${method} ${url}`, headers, body.toString());
-    const found = answers[call.name] ?? ANSWERS[call.name];
+    const found = overrides[call.name] ?? STUB_RESPONSES[call.name];
     if (found === undefined) {
       const outgoing = forward(motoUrl + url, { method, headers }, (response) => {
-        answer.writeHead(response.statusCode ?? 502, response.rawHeaders);
-        response.pipe(answer);
+        reply.writeHead(response.statusCode ?? 502, response.rawHeaders);
+        response.pipe(reply);
       });
-      outgoing.on('error', () => answer.writeHead(502).end());
+      outgoing.on('error', () => reply.writeHead(502).end());
       outgoing.end(body);
       return;
     }
     asked.set(call.name, [...(asked.get(call.name) ?? []), call.parameters]);
     const { name } = call;
     const text = `<${name}Response><${name}Result>${found}</${name}Result></${name}Response>`;
-    answer.end(typeof found === 'string' ? text : JSON.stringify(found));
+    reply.end(typeof found === 'string' ? text : JSON.stringify(found));
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   return {

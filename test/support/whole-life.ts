@@ -8,7 +8,7 @@ import { CONTEXT, proofOf, type StoreFixture, stretched } from './store-fixture.
 
 type Outcomes = { readonly outcome: string };
 /** Asserts a command's outcome and narrows its type. */
-function having<All extends Outcomes, Name extends All['outcome']>(
+function expectOutcome<All extends Outcomes, Name extends All['outcome']>(
   all: All,
   name: Name,
 ): Extract<All, { outcome: Name }> {
@@ -43,7 +43,7 @@ function mailedCode({ mails }: StoreFixture): string {
 }
 
 const fetchKeys = async ({ writer }: StoreFixture, token: string) =>
-  having(
+  expectOutcome(
     await writer.fetchKeys({
       proof: proofOf('keyFetchToken', token, 'GET', '/v1/account/keys'),
       request: CONTEXT,
@@ -52,7 +52,7 @@ const fetchKeys = async ({ writer }: StoreFixture, token: string) =>
   );
 
 /** Signs up, verifies, fetches keys, changes the password, locks and unlocks, forgets the password and resets it. */
-export async function liveWholeLife(fixture: StoreFixture, emailTyped: string) {
+export async function runAccountLifecycle(fixture: StoreFixture, emailTyped: string) {
   const { writer } = fixture;
   const { secrets, hex, token, keys } = collector();
   const secret = async (word: string, authSalt?: string) => {
@@ -66,14 +66,14 @@ export async function liveWholeLife(fixture: StoreFixture, emailTyped: string) {
   const common = { request: CONTEXT, wantsKeys: true };
   const first = await secret('first');
   const signUp = { email: emailTyped, password: first, preVerified: false, mail: {}, ...common };
-  const { uid, session } = having(await writer.createAccount(signUp), 'created');
+  const { uid, session } = expectOutcome(await writer.createAccount(signUp), 'created');
   token('session token', 'sessionToken', session.sessionToken);
   const keyFetch = token('key fetch token', 'keyFetchToken', session.keyFetchToken);
   hex('e-mail code', mailedCode(fixture));
-  having(await writer.verifyEmail({ uid, code: mailedCode(fixture), request: CONTEXT }), 'verified');
+  expectOutcome(await writer.verifyEmail({ uid, code: mailedCode(fixture), request: CONTEXT }), 'verified');
   keys('first keys', keyFetch, await fetchKeys(fixture, keyFetch));
 
-  const started = having(
+  const started = expectOutcome(
     await writer.startPasswordChange({ uid, email, password: first, request: CONTEXT }),
     'started',
   );
@@ -88,13 +88,13 @@ export async function liveWholeLife(fixture: StoreFixture, emailTyped: string) {
     wantsSession: false,
     ...common,
   });
-  having(changed, 'password-set');
+  expectOutcome(changed, 'password-set');
 
-  having(await writer.lockAccount({ uid, email, password: second, request: CONTEXT }), 'locked');
-  having(await writer.sendUnlockCode({ uid, mail: {}, request: CONTEXT }), 'sent');
+  expectOutcome(await writer.lockAccount({ uid, email, password: second, request: CONTEXT }), 'locked');
+  expectOutcome(await writer.sendUnlockCode({ uid, mail: {}, request: CONTEXT }), 'sent');
   hex('unlock code', mailedCode(fixture));
 
-  const sent = having(await writer.sendForgotCode({ email: emailTyped, mail: {}, request: CONTEXT }), 'sent');
+  const sent = expectOutcome(await writer.sendForgotCode({ email: emailTyped, mail: {}, request: CONTEXT }), 'sent');
   const forgot = token('forgot token', 'passwordForgotToken', sent.passwordForgotToken);
   hex('forgot code', mailedCode(fixture));
   const verified = await writer.verifyForgotCode({
@@ -103,14 +103,14 @@ export async function liveWholeLife(fixture: StoreFixture, emailTyped: string) {
     notify: false,
     request: CONTEXT,
   });
-  const reset = token('reset token', 'accountResetToken', having(verified, 'verified').accountResetToken);
+  const reset = token('reset token', 'accountResetToken', expectOutcome(verified, 'verified').accountResetToken);
   const set = await writer.resetAccount({
     proof: proofOf('accountResetToken', reset, 'POST', '/v1/account/reset'),
     password: await secret('third'),
     wantsSession: true,
     ...common,
   });
-  const last = having(set, 'password-set').session;
+  const last = expectOutcome(set, 'password-set').session;
   const sessionToken = token('last session token', 'sessionToken', last?.sessionToken);
   const lastFetch = token('last key fetch token', 'keyFetchToken', last?.keyFetchToken);
   keys('last keys', lastFetch, await fetchKeys(fixture, lastFetch));
@@ -122,8 +122,8 @@ export function secretsIn(dump: Buffer, secrets: ReadonlyMap<string, Uint8Array>
   const found = [...secrets].filter(([, bytes]) => {
     const value = Buffer.from(bytes);
     const hex = value.toString('hex');
-    const writings = [value, hex, hex.toUpperCase(), value.toString('base64url')];
-    return writings.some((writing) => dump.includes(writing)) || dump.includes(value.toString('base64').slice(0, -2));
+    const encodings = [value, hex, hex.toUpperCase(), value.toString('base64url')];
+    return encodings.some((encoded) => dump.includes(encoded)) || dump.includes(value.toString('base64').slice(0, -2));
   });
   return found.map(([name]) => name);
 }

@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { buildPages } from '../../tools/pages.ts';
 
 /** No Cassandra node uses these addresses. */
-export const LOST_NODES = ['127.0.39.1', '127.0.39.2', '127.0.39.3'];
+export const UNREACHABLE_NODES = ['127.0.39.1', '127.0.39.2', '127.0.39.3'];
 /** Nothing listens on this port. */
-export const LOST_PORT = 1;
+export const CLOSED_PORT = 1;
 
 /** Writes the secrets and pages that the services read from `folder`. */
-export async function prepareWithoutRing(folder: string): Promise<void> {
+export async function prepareWithoutCassandra(folder: string): Promise<void> {
   const key = 'ab'.repeat(32);
   const secret = (name: string, value: unknown) =>
     writeFile(join(folder, name), JSON.stringify(value), { mode: 0o600 });
@@ -22,18 +22,18 @@ export async function prepareWithoutRing(folder: string): Promise<void> {
   buildPages({ root: process.cwd(), folder: join(folder, 'pages') });
 }
 
-interface ServiceWithoutRing {
+interface StartedService {
   readonly child: ChildProcess;
   /** Resolves when the service is listening. */
   readonly url: Promise<string>;
 }
 
 /** @param variables overrides or extends the default settings. */
-export function startWithoutRing(
+export function startWithoutCassandra(
   role: 'dbwriter' | 'webhead',
   folder: string,
   variables: Readonly<Record<string, string>> = {},
-): ServiceWithoutRing {
+): StartedService {
   const settings = role === 'dbwriter' ? dbwriterSettings(folder) : webheadSettings(folder);
   const child = fork(`app/${role}/main.ts`, [], {
     env: { PATH: process.env['PATH'], ...settings, ...variables },
@@ -50,8 +50,8 @@ export function startWithoutRing(
 
 const storeOf = (role: string, folder: string) => ({
   [`${role}_STORE`]: 'cassandra',
-  [`${role}_CASSANDRA_CONTACT_POINTS`]: LOST_NODES.join(),
-  [`${role}_CASSANDRA_PORT`]: `${LOST_PORT}`,
+  [`${role}_CASSANDRA_CONTACT_POINTS`]: UNREACHABLE_NODES.join(),
+  [`${role}_CASSANDRA_PORT`]: `${CLOSED_PORT}`,
   [`${role}_CASSANDRA_DATA_CENTRE`]: 'us-east-1',
   [`${role}_CASSANDRA_ROLE_SECRET`]: `file:${folder}/ring-role.json`,
   [`${role}_CASSANDRA_REQUESTS_MAX`]: '1024',

@@ -170,15 +170,15 @@ describe('a node whose address has changed', () => {
 test('rejections are logged without tokens, keys, records or uids', async () => {
   const lines: string[] = [];
   const { user } = open({ lines });
-  const ask = user(7);
+  const send = user(7);
   const body = [{ id: 'recordA', payload: 'sealed text' }];
-  await ask('POST', '/storage/bookmarks', { body });
-  await ask('POST', '/storage/bookmarks', { body: [...body, ...body] });
-  await ask('POST', '/storage/bookmarks', { body: `${JSON.stringify(body)}]` });
-  await ask('PUT', '/storage/bookmarks/recordA', { body: { payload: 'sealed text', sortindex: 'recordA' } });
-  await ask('POST', '/storage/bookmarks?batch=recordA', { body });
-  await ask('GET', '/storage/bookmarks?ids=recordA,');
-  await ask('GET', '/storage/bookmarks/recordA', {
+  await send('POST', '/storage/bookmarks', { body });
+  await send('POST', '/storage/bookmarks', { body: [...body, ...body] });
+  await send('POST', '/storage/bookmarks', { body: `${JSON.stringify(body)}]` });
+  await send('PUT', '/storage/bookmarks/recordA', { body: { payload: 'sealed text', sortindex: 'recordA' } });
+  await send('POST', '/storage/bookmarks?batch=recordA', { body });
+  await send('GET', '/storage/bookmarks?ids=recordA,');
+  await send('GET', '/storage/bookmarks/recordA', {
     headers: { authorization: authorizationOf(tokenOf({ uid: 8 }), SIGNED) },
   });
   expect(lines).toHaveLength(6);

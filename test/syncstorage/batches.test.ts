@@ -1,36 +1,41 @@
 /** Tests batch uploads, which span several requests and become visible atomically. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { type Answer, type Ask, openStorageService, type StorageService } from './support/storage-service.ts';
+import {
+  openStorageService,
+  type SendRequest,
+  type StorageResponse,
+  type StorageService,
+} from './support/storage-service.ts';
 
 const TWO_HOURS = 7_200_000;
 
 let service: StorageService;
-let ask: Ask;
+let send: SendRequest;
 beforeEach(async () => {
   service = openStorageService();
-  ask = service.user(7);
-  await ask('PUT', '/storage/tabs/old', { body: { payload: 'x', sortindex: 3 } });
+  send = service.user(7);
+  await send('PUT', '/storage/tabs/old', { body: { payload: 'x', sortindex: 3 } });
   service.clock.ms += 1000;
 });
 afterEach(() => service.close());
 
 const post = async (query: string, body: readonly object[] = [], collection = 'tabs') =>
-  ask('POST', `/storage/${collection}?${query}`, { body });
+  send('POST', `/storage/${collection}?${query}`, { body });
 const start = async (body: readonly object[] = [], collection = 'tabs') => {
   const { json } = await post('batch=true', body, collection);
   return encodeURIComponent((json as { batch: string }).batch);
 };
-const essence = ({ status, text, headers }: Answer) => [status, text, headers['x-last-modified']];
-const stored = async () => (await ask('GET', '/storage/tabs?full=1&sort=oldest')).json;
+const summarize = ({ status, text, headers }: StorageResponse) => [status, text, headers['x-last-modified']];
+const stored = async () => (await send('GET', '/storage/tabs?full=1&sort=oldest')).json;
 
 test.each(['batch=true', 'batch=TRUE', 'batch=', 'batch'])(
   '?%s starts a batch without changing the collection',
   async (query) => {
-    const answer = await post(query, [{ id: 'a' }, { id: 'b', ttl: -1 }]);
-    expect(answer.status).toBe(202);
-    expect(answer.json).toEqual({ batch: expect.any(String), success: ['a'], failed: { b: 'invalid ttl' } });
-    expect(answer.headers['x-last-modified']).toBe('1700000000.00');
+    const response = await post(query, [{ id: 'a' }, { id: 'b', ttl: -1 }]);
+    expect(response.status).toBe(202);
+    expect(response.json).toEqual({ batch: expect.any(String), success: ['a'], failed: { b: 'invalid ttl' } });
+    expect(response.headers['x-last-modified']).toBe('1700000000.00');
   },
 );
 
@@ -40,10 +45,10 @@ test('the commit makes all records visible with one timestamp', async () => {
   expect(second.status).toBe(202);
   expect(encodeURIComponent((second.json as { batch: string }).batch)).toBe(batch);
   expect(await stored()).toHaveLength(1);
-  expect((await ask('GET', '/info/collections')).text).toBe('{"tabs":1700000000.00}');
+  expect((await send('GET', '/info/collections')).text).toBe('{"tabs":1700000000.00}');
   service.clock.ms += 1000;
   const last = await post(`batch=${batch}&commit=true`, [{ id: 'c', payload: '3' }]);
-  expect(essence(last)).toEqual([200, '{"modified":1700000002.00,"success":["c"],"failed":{}}', '1700000002.00']);
+  expect(summarize(last)).toEqual([200, '{"modified":1700000002.00,"success":["c"],"failed":{}}', '1700000002.00']);
   expect(await stored()).toEqual([
     { id: 'old', modified: 1_700_000_000, payload: 'x', sortindex: 3 },
     { id: 'a', modified: 1_700_000_002, payload: '1' },
@@ -54,14 +59,14 @@ test('the commit makes all records visible with one timestamp', async () => {
 
 test('a new collection appears only on commit, which may have an empty body', async () => {
   const batch = await start([{ id: 'a' }], 'bookmarks');
-  expect((await ask('GET', '/info/collection_counts')).text).toBe('{"tabs":1}');
+  expect((await send('GET', '/info/collection_counts')).text).toBe('{"tabs":1}');
   expect((await post(`batch=${batch}&commit=true`, [], 'bookmarks')).status).toBe(200);
-  expect((await ask('GET', '/info/collection_counts')).text).toBe('{"bookmarks":1,"tabs":1}');
+  expect((await send('GET', '/info/collection_counts')).text).toBe('{"bookmarks":1,"tabs":1}');
 });
 
 test.each(['batch=true&commit=true', 'commit=True&batch='])('?%s uploads and commits in one request', async (query) => {
-  const answer = await post(query, [{ id: 'a' }]);
-  expect(essence(answer)).toEqual([200, '{"modified":1700000001.00,"success":["a"],"failed":{}}', '1700000001.00']);
+  const response = await post(query, [{ id: 'a' }]);
+  expect(summarize(response)).toEqual([200, '{"modified":1700000001.00,"success":["a"],"failed":{}}', '1700000001.00']);
 });
 
 describe('a batch request is rejected with 400', () => {
@@ -87,7 +92,7 @@ describe('a batch request is rejected with 400', () => {
     expect((await post(`batch=${batch}&commit=true`, body, 'bookmarks')).status).toBe(400);
     expect((await service.user(8)('POST', `/storage/tabs?batch=${batch}&commit=true`, { body })).status).toBe(400);
     expect((await post(`batch=${batch}&commit=true`)).status).toBe(200);
-    expect((await ask('GET', '/storage/tabs')).json).toEqual(['a', 'old']);
+    expect((await send('GET', '/storage/tabs')).json).toEqual(['a', 'old']);
   });
 
   test('after two hours', async () => {
@@ -143,10 +148,10 @@ test('a ttl starts at the commit', async () => {
 test('every batch request checks X-If-Unmodified-Since', async () => {
   const headers = { 'x-if-unmodified-since': '1700000000.00' };
   const batch = await start([{ id: 'a' }]);
-  await ask('PUT', '/storage/tabs/other', { body: {} });
+  await send('PUT', '/storage/tabs/other', { body: {} });
   for (const query of [`batch=${batch}`, `batch=${batch}&commit=true`])
-    expect((await ask('POST', `/storage/tabs?${query}`, { body: [{ id: 'b' }], headers })).status).toBe(412);
-  expect((await ask('GET', '/storage/tabs')).json).toEqual(['other', 'old']);
+    expect((await send('POST', `/storage/tabs?${query}`, { body: [{ id: 'b' }], headers })).status).toBe(412);
+  expect((await send('GET', '/storage/tabs')).json).toEqual(['other', 'old']);
 });
 
 test('a batch is limited to 10,000 records', async () => {

@@ -8,13 +8,13 @@ import { createBatches } from '../../app/syncstorage/store/batches.ts';
 import { prepareCommitStep } from '../../app/syncstorage/store/commits.ts';
 import { openRecords } from '../../app/syncstorage/store/database.ts';
 import { createStorageWriter } from '../../app/syncstorage/store/writer.ts';
-import { type Ask, openStorageService, START, type StorageService } from './support/storage-service.ts';
+import { openStorageService, type SendRequest, START, type StorageService } from './support/storage-service.ts';
 
 const TABS = { uid: 7, collection: 'tabs' };
 const MIB = 1_048_576;
 
 let service: StorageService;
-let ask: Ask;
+let ask: SendRequest;
 let folder: string;
 beforeEach(() => {
   service = openStorageService();

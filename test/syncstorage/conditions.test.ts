@@ -2,18 +2,18 @@
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { hundredthsOf, parseTime, timeText } from '../../app/syncstorage/times.ts';
-import { type Ask, openStorageService, type StorageService } from './support/storage-service.ts';
+import { openStorageService, type SendRequest, type StorageService } from './support/storage-service.ts';
 
 let service: StorageService;
-let ask: Ask;
+let send: SendRequest;
 beforeEach(() => {
   service = openStorageService();
-  ask = service.user(7);
+  send = service.user(7);
 });
 afterEach(() => service.close());
 
 const write = async (id: string, headers = {}) =>
-  ask('PUT', `/storage/tabs/${id}`, { body: { payload: 'x' }, headers });
+  send('PUT', `/storage/tabs/${id}`, { body: { payload: 'x' }, headers });
 
 describe('a timestamp', () => {
   test.each([
@@ -36,8 +36,8 @@ describe('a timestamp', () => {
 });
 
 test('writes within the same hundredth of a second get distinct timestamps', async () => {
-  const answers = [await write('a'), await write('b'), await ask('DELETE', '/storage/tabs/a'), await write('a')];
-  const times = answers.map(({ headers }) => headers['x-last-modified']);
+  const responses = [await write('a'), await write('b'), await send('DELETE', '/storage/tabs/a'), await write('a')];
+  const times = responses.map(({ headers }) => headers['x-last-modified']);
   expect(times).toEqual(['1700000000.00', '1700000000.01', '1700000000.02', '1700000000.03']);
 });
 
@@ -48,7 +48,7 @@ test("different users' timestamps are independent", async () => {
 
 test('timestamps keep increasing after all data is deleted and the clock is set back', async () => {
   await write('a');
-  await ask('DELETE', '');
+  await send('DELETE', '');
   service.clock.ms -= 3_600_000;
   expect((await write('a')).text).toBe('1700000000.02');
 });
@@ -78,15 +78,15 @@ describe('X-If-Unmodified-Since', () => {
 
   test.each(REQUESTS)('%s %s succeeds if nothing changed after %s', async (method, path, time) => {
     const headers = { 'x-if-unmodified-since': time };
-    expect((await ask(method, path, { ...bodyFor(method), headers })).status).toBe(200);
+    expect((await send(method, path, { ...bodyFor(method), headers })).status).toBe(200);
   });
 
   test.each(REQUESTS)('%s %s gets 412 and changes nothing for a time just before %s', async (method, path, time) => {
     const headers = { 'x-if-unmodified-since': timeText((parseTime(time) ?? 0) - 1) };
-    const { status, text, headers: answered } = await ask(method, path, { ...bodyFor(method), headers });
-    expect([status, text, answered['x-last-modified']]).toEqual([412, '', time]);
-    expect(answered['x-weave-timestamp']).toBe('1700000002.00');
-    expect((await ask('GET', '/storage/tabs?full=1&sort=oldest')).json).toEqual([
+    const { status, text, headers: responseHeaders } = await send(method, path, { ...bodyFor(method), headers });
+    expect([status, text, responseHeaders['x-last-modified']]).toEqual([412, '', time]);
+    expect(responseHeaders['x-weave-timestamp']).toBe('1700000002.00');
+    expect((await send('GET', '/storage/tabs?full=1&sort=oldest')).json).toEqual([
       { id: 'old', modified: 1_700_000_000, payload: 'x' },
       { id: 'new', modified: 1_700_000_001, payload: 'x' },
     ]);
@@ -96,8 +96,8 @@ describe('X-If-Unmodified-Since', () => {
     const headers = { 'x-if-unmodified-since': '0' };
     expect((await write('old', headers)).status).toBe(412);
     expect((await write('third', headers)).status).toBe(200);
-    expect((await ask('POST', '/storage/tabs', { body: [], headers })).status).toBe(412);
-    expect((await ask('POST', '/storage/crypto', { body: [], headers })).status).toBe(200);
+    expect((await send('POST', '/storage/tabs', { body: [], headers })).status).toBe(412);
+    expect((await send('POST', '/storage/crypto', { body: [], headers })).status).toBe(200);
   });
 
   test('a far-future time, which Firefox sends with quick tab writes, always passes', async () => {
@@ -105,8 +105,8 @@ describe('X-If-Unmodified-Since', () => {
   });
 
   test('any time passes for a deleted collection', async () => {
-    await ask('DELETE', '/storage/tabs');
-    expect((await ask('POST', '/storage/tabs', { body: [], headers: { 'x-if-unmodified-since': '1' } })).status).toBe(
+    await send('DELETE', '/storage/tabs');
+    expect((await send('POST', '/storage/tabs', { body: [], headers: { 'x-if-unmodified-since': '1' } })).status).toBe(
       200,
     );
   });
@@ -118,7 +118,7 @@ describe('X-If-Modified-Since', () => {
   test.each(['/info/collections', '/info/quota', '/storage/tabs', '/storage/tabs/a'])(
     'GET %s gets 304 unless the resource is newer',
     async (path) => {
-      const since = (time: string) => ask('GET', path, { headers: { 'x-if-modified-since': time } });
+      const since = (time: string) => send('GET', path, { headers: { 'x-if-modified-since': time } });
       expect((await since('1699999999.99')).status).toBe(200);
       const { status, text, headers } = await since('1700000000.00');
       expect([status, text, headers['x-last-modified']]).toEqual([304, '', '1700000000.00']);
@@ -130,11 +130,11 @@ describe('X-If-Modified-Since', () => {
 
   test('cannot be combined with X-If-Unmodified-Since', async () => {
     const headers = { 'x-if-modified-since': '1', 'x-if-unmodified-since': '1' };
-    expect((await ask('GET', '/storage/tabs', { headers })).status).toBe(400);
+    expect((await send('GET', '/storage/tabs', { headers })).status).toBe(400);
   });
 });
 
 test.each(['x-if-modified-since', 'x-if-unmodified-since'])('%s must be a valid timestamp', async (name) => {
   for (const text of ['-3', 'yesterday', ''])
-    expect((await ask('GET', '/storage/tabs', { headers: { [name]: text } })).status).toBe(400);
+    expect((await send('GET', '/storage/tabs', { headers: { [name]: text } })).status).toBe(400);
 });

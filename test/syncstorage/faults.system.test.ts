@@ -7,7 +7,7 @@ import { createRandom } from '../../tools/prove/workload/random.ts';
 import { SEED } from '../support/seed.ts';
 import { until } from '../support/until.ts';
 import { type StorageProcess, startStorageProcess } from './support/storage-process.ts';
-import type { Ask } from './support/storage-service.ts';
+import type { SendRequest } from './support/storage-service.ts';
 
 const KILLS = 8;
 const WRITERS = 4;
@@ -27,7 +27,7 @@ const records = (payload: string, { from = 0, count = RECORDS } = {}) =>
   Array.from({ length: count }, (_, index) => ({ id: `record${from + index}`, payload }));
 
 /** Returns the distinct payloads of the user's records. */
-async function payloadsOf(ask: Ask): Promise<readonly string[]> {
+async function payloadsOf(ask: SendRequest): Promise<readonly string[]> {
   const { json } = await ask('GET', `${HISTORY}?full=1`);
   const found = json as readonly { payload: string }[];
   expect([0, RECORDS]).toContain(found.length);
@@ -46,9 +46,9 @@ test(`writes are atomic and acknowledged writes survive ${KILLS} kills`, async (
     const writing = users.map(async (user) => {
       for (;;) {
         user.sent += 1;
-        const answer = await user.ask('POST', HISTORY, { body: records(String(user.sent)) }).catch(() => undefined);
-        if (answer === undefined) return;
-        expect(answer.status).toBe(200);
+        const response = await user.ask('POST', HISTORY, { body: records(String(user.sent)) }).catch(() => undefined);
+        if (response === undefined) return;
+        expect(response.status).toBe(200);
         user.acknowledged = user.sent;
       }
     });
@@ -141,9 +141,9 @@ test('one of two concurrent conditional writes gets 412, and succeeds after read
     one.readUpTo = String(headers['x-last-modified']);
   };
   for (let round = 0; round < 20; round += 1) {
-    const answers = await Promise.all(devices.map((one) => write(one, round)));
-    expect(answers.map(({ status }) => status).sort()).toEqual([200, 412]);
-    const late = devices[answers.findIndex(({ status }) => status === 412)] ?? devices[0];
+    const responses = await Promise.all(devices.map((one) => write(one, round)));
+    expect(responses.map(({ status }) => status).sort()).toEqual([200, 412]);
+    const late = devices[responses.findIndex(({ status }) => status === 412)] ?? devices[0];
     await read(late);
     expect((await write(late, round)).status).toBe(200);
     for (const one of devices) await read(one);

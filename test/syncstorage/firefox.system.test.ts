@@ -86,9 +86,9 @@ const ADDON = 'notes@example.org';
       for (const one of [second, first]) await syncs(one);
       for (const data of [onFirst, onSecond]) await data.watchRequests();
       for (const one of [first, second]) await syncs(one);
-      const asked = [...(await onFirst.changesAsked()), ...(await onSecond.changesAsked())];
+      const writes = [...(await onFirst.changesAsked()), ...(await onSecond.changesAsked())];
       // Firefox treats viewing a tab as a change.
-      expect(asked.filter((one) => one !== 'POST /storage/tabs')).toEqual([]);
+      expect(writes.filter((one) => one !== 'POST /storage/tabs')).toEqual([]);
     },
     STEP_MS,
   );

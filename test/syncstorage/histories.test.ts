@@ -4,7 +4,7 @@ import { afterAll, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { parseTime, timeText } from '../../app/syncstorage/times.ts';
 import { CHANGES, type Change, createModel, DELETIONS, type Model, type Request } from './support/model.ts';
-import { type Answer, type Ask, openStorageService, START } from './support/storage-service.ts';
+import { openStorageService, type SendRequest, START, type StorageResponse } from './support/storage-service.ts';
 
 const RUNS = 40;
 const STEPS_MAX = 40;
@@ -51,14 +51,14 @@ interface Replica {
   readonly records: Map<string, unknown>;
 }
 
-interface World {
-  readonly ask: Ask;
+interface TestState {
+  readonly ask: SendRequest;
   readonly model: Model;
   /** Batches in creation order, which matches the model's numbering. */
   readonly batches: { readonly id: string; readonly collection: string }[];
   readonly replicas: readonly Readonly<Record<string, Replica>>[];
   /** Records that ever had a ttl. They may reappear unchanged when the clock is set back. */
-  readonly mortal: Set<string>;
+  readonly expiring: Set<string>;
 }
 
 test('the service matches the model, and devices never miss a change', async () => {
@@ -67,33 +67,33 @@ test('the service matches the model, and devices never miss a change', async () 
     fc.asyncProperty(fc.array(choices, { minLength: 20, maxLength: STEPS_MAX, size: 'max' }), async (history) => {
       uid += 1;
       service.clock.ms = START;
-      const world: World = {
+      const state: TestState = {
         ask: service.user(uid),
         model: createModel(() => Math.floor(service.clock.ms / 10)),
         batches: [],
         replicas: Array.from({ length: DEVICES }, () =>
           Object.fromEntries(COLLECTIONS.map((name) => [name, { readUpTo: 0, records: new Map() }])),
         ),
-        mortal: new Set(),
+        expiring: new Set(),
       };
-      for (const choice of history) await take(world, choice);
-      await expectSameStore(world);
+      for (const choice of history) await applyChoice(state, choice);
+      await expectSameStore(state);
     }),
     { numRuns: RUNS },
   );
 }, 60_000);
 
-async function take(world: World, choice: Choice): Promise<void> {
+async function applyChoice(state: TestState, choice: Choice): Promise<void> {
   const { kind, device, collection } = choice;
   if (kind === 'clock') service.clock.ms += choice.clockMs;
   else if (kind === 'clean') {
     while (service.clean());
-    world.model.clean();
-  } else if (kind === 'read') await read(world, { device, collection });
-  else await write(world, requestOf(world, { ...choice, kind }));
+    state.model.clean();
+  } else if (kind === 'read') await read(state, { device, collection });
+  else await write(state, requestOf(state, { ...choice, kind }));
 }
 
-function requestOf({ replicas, batches }: World, choice: Choice & Pick<Request, 'kind'>): Request {
+function requestOf({ replicas, batches }: TestState, choice: Choice & Pick<Request, 'kind'>): Request {
   const { kind, device, collection, condition } = choice;
   const readUpTo = replicas[device]?.[collection]?.readUpTo;
   const unmodifiedSince = { none: undefined, 'nothing there': 0, 'what the device has read': readUpTo }[condition];
@@ -104,11 +104,11 @@ function requestOf({ replicas, batches }: World, choice: Choice & Pick<Request, 
 }
 
 /** Sends a write and compares the response with the model's. */
-async function write(world: World, request: Request): Promise<void> {
-  const { model, batches, mortal } = world;
-  const answer = await send(world, request);
+async function write(state: TestState, request: Request): Promise<void> {
+  const { model, batches, expiring } = state;
+  const response = await send(state, request);
   const expected = model.answer(request);
-  const { status, headers } = answer;
+  const { status, headers } = response;
   const lastModified = expected.lastModified === undefined ? undefined : timeText(expected.lastModified);
   expect({ request, status, lastModified: headers['x-last-modified'] }).toEqual({
     request,
@@ -116,28 +116,29 @@ async function write(world: World, request: Request): Promise<void> {
     lastModified,
   });
   if (request.kind === 'begin' && status === 202)
-    batches.push({ id: (answer.json as { batch: string }).batch, collection: request.collection });
-  for (const { id, ttl } of request.changes) if (ttl !== undefined) mortal.add(`${request.collection}/${id}`);
+    batches.push({ id: (response.json as { batch: string }).batch, collection: request.collection });
+  for (const { id, ttl } of request.changes) if (ttl !== undefined) expiring.add(`${request.collection}/${id}`);
 }
 
 /** The method and collection-relative path of each request kind. */
-const ROUTES: Readonly<Record<Request['kind'], (ids: string, batch: string) => readonly [Parameters<Ask>[0], string]>> =
-  {
-    put: (id) => ['PUT', `/${id}`],
-    post: () => ['POST', ''],
-    begin: () => ['POST', '?batch=true'],
-    add: (_, batch) => ['POST', `?batch=${batch}`],
-    commit: (_, batch) => ['POST', `?batch=${batch}&commit=true`],
-    deleteRecord: (id) => ['DELETE', `/${id}`],
-    deleteRecords: (ids) => ['DELETE', `?ids=${ids}`],
-    deleteCollection: () => ['DELETE', ''],
-    deleteAll: () => ['DELETE', ''],
-  };
+const ROUTES: Readonly<
+  Record<Request['kind'], (ids: string, batch: string) => readonly [Parameters<SendRequest>[0], string]>
+> = {
+  put: (id) => ['PUT', `/${id}`],
+  post: () => ['POST', ''],
+  begin: () => ['POST', '?batch=true'],
+  add: (_, batch) => ['POST', `?batch=${batch}`],
+  commit: (_, batch) => ['POST', `?batch=${batch}&commit=true`],
+  deleteRecord: (id) => ['DELETE', `/${id}`],
+  deleteRecords: (ids) => ['DELETE', `?ids=${ids}`],
+  deleteCollection: () => ['DELETE', ''],
+  deleteAll: () => ['DELETE', ''],
+};
 
 function send(
-  { ask, batches }: World,
+  { ask, batches }: TestState,
   { kind, collection, unmodifiedSince, changes, batch }: Request,
-): Promise<Answer> {
+): Promise<StorageResponse> {
   const [method, path] = ROUTES[kind](changes.map(({ id }) => id).join(), batches[batch]?.id ?? 'none');
   const headers: Record<string, string> =
     unmodifiedSince === undefined ? {} : { 'x-if-unmodified-since': timeText(unmodifiedSince) };
@@ -150,7 +151,7 @@ function send(
 
 /** Performs a device's incremental read, and asserts that its replica then has every stored record. */
 async function read(
-  { ask, model, replicas, mortal }: World,
+  { ask, model, replicas, expiring }: TestState,
   from: { device: number; collection: string },
 ): Promise<void> {
   const { device, collection } = from;
@@ -159,23 +160,31 @@ async function read(
   const { json, headers } = await ask('GET', `/storage/${collection}?full=1&newer=${timeText(replica.readUpTo)}`);
   for (const { id, ...record } of json as { id: string }[]) replica.records.set(id, record);
   replica.readUpTo = Math.max(replica.readUpTo, parseTime(String(headers['x-last-modified'])) ?? 0);
-  const lasting = [...model.records(collection)].filter(([id]) => !mortal.has(`${collection}/${id}`));
-  for (const [id, record] of lasting) expect([id, replica.records.get(id)]).toEqual([id, shown(record)]);
+  const lasting = [...model.records(collection)].filter(([id]) => !expiring.has(`${collection}/${id}`));
+  for (const [id, record] of lasting) expect([id, replica.records.get(id)]).toEqual([id, toApiRecord(record)]);
 }
 
-async function expectSameStore({ ask, model }: World): Promise<void> {
+async function expectSameStore({ ask, model }: TestState): Promise<void> {
   const { json, headers } = await ask('GET', '/info/collections');
   expect(headers['x-last-modified']).toBe(timeText(model.modified()));
   expect(json).toEqual(Object.fromEntries(model.collections().map(({ name, modified }) => [name, modified / 100])));
   for (const collection of COLLECTIONS) {
     const list = await ask('GET', `/storage/${collection}?full=1`);
     const stored = (list.json as { id: string }[]).map(({ id, ...record }) => [id, record] as const);
-    const expected = [...model.records(collection)].map(([id, record]) => [id, shown(record)] as const);
+    const expected = [...model.records(collection)].map(([id, record]) => [id, toApiRecord(record)] as const);
     expect(Object.fromEntries(stored)).toEqual(Object.fromEntries(expected));
   }
 }
 
 /** Converts a model record to its API representation. */
-function shown({ payload, sortindex, modified }: { payload: string; sortindex: number | undefined; modified: number }) {
+function toApiRecord({
+  payload,
+  sortindex,
+  modified,
+}: {
+  payload: string;
+  sortindex: number | undefined;
+  modified: number;
+}) {
   return { modified: modified / 100, payload, ...(sortindex === undefined ? {} : { sortindex }) };
 }

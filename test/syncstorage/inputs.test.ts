@@ -1,10 +1,10 @@
 /** Unusual and oversized input, and the log lines of failures. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { type Ask, openStorageService, type StorageService } from './support/storage-service.ts';
+import { openStorageService, type SendRequest, type StorageService } from './support/storage-service.ts';
 
 let service: StorageService;
-let ask: Ask;
+let ask: SendRequest;
 let lines: string[];
 beforeEach(() => {
   lines = [];

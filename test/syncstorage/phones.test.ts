@@ -1,15 +1,15 @@
 /** Tests the additional requirements of Firefox for Android and iOS. */
 
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { type Ask, openStorageService, type StorageService } from './support/storage-service.ts';
+import { openStorageService, type SendRequest, type StorageService } from './support/storage-service.ts';
 
-type Step = readonly [method: Parameters<Ask>[0], path: string, body?: unknown, since?: string];
+type Step = readonly [method: Parameters<SendRequest>[0], path: string, body?: unknown, since?: string];
 
 let service: StorageService;
-let ask: Ask;
+let send: SendRequest;
 beforeEach(() => {
   service = openStorageService();
-  ask = service.user(7);
+  send = service.user(7);
 });
 afterEach(() => service.close());
 
@@ -18,15 +18,15 @@ async function sync(steps: readonly Step[]): Promise<unknown[]> {
   const bodies: unknown[] = [];
   for (const [method, path, body, since] of steps) {
     const headers = { accept: 'application/json', ...(since === undefined ? {} : { 'x-if-unmodified-since': since }) };
-    const answer = await ask(method, path, { headers, ...(body === undefined ? {} : { body }) });
-    if (answer.status !== 404) {
-      expect([200, 202]).toContain(answer.status);
-      expect(answer.headers['x-last-modified']).toMatch(/^\d+\.\d\d$/);
+    const response = await send(method, path, { headers, ...(body === undefined ? {} : { body }) });
+    if (response.status !== 404) {
+      expect([200, 202]).toContain(response.status);
+      expect(response.headers['x-last-modified']).toMatch(/^\d+\.\d\d$/);
     }
     // Mobile clients honor these headers with any status, and would abort the sync.
-    expect(answer.headers).not.toHaveProperty('retry-after');
-    expect(answer.headers).not.toHaveProperty('x-weave-backoff');
-    bodies.push(answer.json);
+    expect(response.headers).not.toHaveProperty('retry-after');
+    expect(response.headers).not.toHaveProperty('x-weave-backoff');
+    bodies.push(response.json);
   }
   return bodies;
 }
@@ -61,7 +61,7 @@ test("a user's first phone initializes the storage", async () => {
 });
 
 test('another phone reads new records and uploads a batch', async () => {
-  await ask('POST', '/storage/bookmarks', { body: [{ id: 'a', payload: '1' }] });
+  await send('POST', '/storage/bookmarks', { body: [{ id: 'a', payload: '1' }] });
   const [, news, started] = await sync([
     ['GET', '/storage/clients?full=1'],
     ['GET', '/storage/bookmarks?full=1&newer=1699999999.99'],
@@ -70,16 +70,16 @@ test('another phone reads new records and uploads a batch', async () => {
   expect(news).toEqual([{ id: 'a', modified: 1_700_000_000, payload: '1' }]);
   const { batch } = started as { batch: string };
   await sync([['POST', `/storage/bookmarks?batch=${batch}&commit=true`, [{ id: 'c' }], '1700000000']]);
-  expect((await ask('GET', '/storage/bookmarks')).json).toEqual(['c', 'b', 'a']);
+  expect((await send('GET', '/storage/bookmarks')).json).toEqual(['c', 'b', 'a']);
 });
 
 test('a large collection is returned in one response, because phones do not paginate', async () => {
   const [uploads, each] = [105, 100];
   for (let upload = 0; upload < uploads; upload += 1) {
     const body = Array.from({ length: each }, (_, index) => ({ id: `${upload}-${index}`, payload: 'x'.repeat(100) }));
-    await ask('POST', '/storage/history', { body });
+    await send('POST', '/storage/history', { body });
   }
-  const { json, headers } = await ask('GET', '/storage/history?full=1');
+  const { json, headers } = await send('GET', '/storage/history?full=1');
   expect(new Set((json as { id: string }[]).map(({ id }) => id)).size).toBe(uploads * each);
   expect(headers).not.toHaveProperty('x-weave-next-offset');
   // Counting the records first would block other requests.
@@ -87,9 +87,9 @@ test('a large collection is returned in one response, because phones do not pagi
 });
 
 test('an upload at the advertised limits succeeds', async () => {
-  const limits = (await ask('GET', '/info/configuration')).json as Record<string, number>;
+  const limits = (await send('GET', '/info/configuration')).json as Record<string, number>;
   const { max_post_records: records = 0, max_post_bytes: bytes = 0 } = limits;
   const payload = 'x'.repeat(Math.floor(bytes / records));
   const body = Array.from({ length: records }, (_, index) => ({ id: `record${index}`, payload }));
-  expect((await ask('POST', '/storage/history?batch=true&commit=true', { body })).json).toMatchObject({ failed: {} });
+  expect((await send('POST', '/storage/history?batch=true&commit=true', { body })).json).toMatchObject({ failed: {} });
 });

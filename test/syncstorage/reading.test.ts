@@ -2,29 +2,29 @@
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import {
-  type Ask,
   authorizationOf,
   openStorageService,
+  type SendRequest,
   type StorageService,
   tokenOf,
 } from './support/storage-service.ts';
 
 let service: StorageService;
-let ask: Ask;
+let send: SendRequest;
 beforeEach(() => {
   service = openStorageService();
-  ask = service.user(7);
+  send = service.user(7);
 });
 afterEach(() => service.close());
 
-const list = async (query: string) => (await ask('GET', `/storage/tabs?${query}`)).json;
+const list = async (query: string) => (await send('GET', `/storage/tabs?${query}`)).json;
 
 /** Reads all pages by following X-Weave-Next-Offset. */
 async function readPages(query: string): Promise<unknown[][]> {
   const pages: unknown[][] = [];
   let offset: unknown = '';
   while (offset !== undefined && pages.length < 50) {
-    const { json, headers } = await ask('GET', `/storage/tabs?${query}${offset === '' ? '' : `&offset=${offset}`}`);
+    const { json, headers } = await send('GET', `/storage/tabs?${query}${offset === '' ? '' : `&offset=${offset}`}`);
     pages.push(json as unknown[]);
     offset = headers['x-weave-next-offset'];
     if (offset !== undefined) expect(offset).toMatch(/^[\w.~-]+$/);
@@ -40,7 +40,7 @@ describe('with records a, b (sortindex 1), c (-1) and d (1), written in that ord
       { id: 'c', sortindex: -1 },
       { id: 'd', sortindex: 1 },
     ]) {
-      await ask('POST', '/storage/tabs', { body: [record] });
+      await send('POST', '/storage/tabs', { body: [record] });
       service.clock.ms += 1000;
     }
   });
@@ -75,7 +75,7 @@ describe('with records a, b (sortindex 1), c (-1) and d (1), written in that ord
   );
 
   test('X-Weave-Records is the number of entries', async () => {
-    const { headers } = await ask('GET', '/storage/tabs?limit=3');
+    const { headers } = await send('GET', '/storage/tabs?limit=3');
     expect(headers['x-weave-records']).toBe('3');
   });
 });
@@ -98,12 +98,12 @@ test.each([
   `ids=${'i'.repeat(65)}`,
   `ids=${Array(101).fill('a')}`,
 ])('?%s is rejected with 400', async (query) => {
-  const { status, text } = await ask('GET', `/storage/tabs?${query}`);
+  const { status, text } = await send('GET', `/storage/tabs?${query}`);
   expect([status, text]).toEqual([400, '0']);
 });
 
 test('a request may select 100 ids', async () => {
-  await ask('PUT', '/storage/tabs/%7B5%7D', { body: {} });
+  await send('PUT', '/storage/tabs/%7B5%7D', { body: {} });
   expect(await list(`ids=${Array.from({ length: 100 }, (_, index) => `%7B${index}%7D`).join('%2C')}`)).toEqual(['{5}']);
 });
 
@@ -111,7 +111,7 @@ describe('pages', () => {
   beforeEach(async () => {
     // Use only three timestamps and three sort indexes, so that ids must break ties.
     const body = Array.from({ length: 12 }, (_, index) => ({ id: `r${index}`, sortindex: index % 3 }));
-    for (const start of [0, 4, 8]) await ask('POST', '/storage/tabs', { body: body.slice(start, start + 4) });
+    for (const start of [0, 4, 8]) await send('POST', '/storage/tabs', { body: body.slice(start, start + 4) });
   });
 
   test.each(
@@ -119,46 +119,46 @@ describe('pages', () => {
       [1, 3, 4, 5, 12].map((limit) => [query, limit] as const),
     ),
   )('of ?%s with limit %d contain each record once, in order', async (query, limit) => {
-    const whole = (await list(query)) as string[];
+    const unpaged = (await list(query)) as string[];
     const pages = await readPages(`${query}&limit=${limit}`);
-    expect(pages.flat()).toEqual(whole);
-    expect(pages).toHaveLength(Math.ceil(whole.length / limit));
+    expect(pages.flat()).toEqual(unpaged);
+    expect(pages).toHaveLength(Math.ceil(unpaged.length / limit));
   });
 
   test('with limit=0 have no next offset', async () => {
-    const { json, headers } = await ask('GET', '/storage/tabs?limit=0');
+    const { json, headers } = await send('GET', '/storage/tabs?limit=0');
     expect(json).toEqual([]);
     expect(headers).not.toHaveProperty('x-weave-next-offset');
   });
 
   test('share one X-Last-Modified, and get 412 after a change', async () => {
-    const first = await ask('GET', '/storage/tabs?full=1&limit=5');
+    const first = await send('GET', '/storage/tabs?full=1&limit=5');
     const lastModified = String(first.headers['x-last-modified']);
     const next = `/storage/tabs?full=1&limit=5&offset=${first.headers['x-weave-next-offset']}`;
     const headers = { 'x-if-unmodified-since': lastModified };
     service.clock.ms += 5000;
-    const second = await ask('GET', next, { headers });
+    const second = await send('GET', next, { headers });
     expect([second.status, second.headers['x-last-modified']]).toEqual([200, lastModified]);
-    await ask('PUT', '/storage/tabs/new', { body: {} });
-    expect((await ask('GET', next, { headers })).status).toBe(412);
+    await send('PUT', '/storage/tabs/new', { body: {} });
+    expect((await send('GET', next, { headers })).status).toBe(412);
   });
 });
 
 describe('the list format', () => {
   beforeEach(
-    async () => void (await ask('POST', '/storage/tabs', { body: [{ id: 'a', payload: '1\n2' }, { id: 'b' }] })),
+    async () => void (await send('POST', '/storage/tabs', { body: [{ id: 'a', payload: '1\n2' }, { id: 'b' }] })),
   );
 
   test.each([undefined, 'application/json', '*/*', 'application/json;q=0.9,*/*;q=0.2', 'text/html, application/json'])(
     'is JSON for Accept: %s',
     async (accept) => {
-      const { text, headers } = await ask('GET', '/storage/tabs', { headers: accept === undefined ? {} : { accept } });
+      const { text, headers } = await send('GET', '/storage/tabs', { headers: accept === undefined ? {} : { accept } });
       expect([text, headers['content-type']]).toEqual(['["b","a"]', expect.stringMatching(/^application\/json/)]);
     },
   );
 
   test('is one value per line for application/newlines', async () => {
-    const read = (path: string) => ask('GET', path, { headers: { accept: 'application/newlines' } });
+    const read = (path: string) => send('GET', path, { headers: { accept: 'application/newlines' } });
     const { text, headers } = await read('/storage/tabs?full=1&ids=a');
     expect(text).toBe('{"id":"a","modified":1700000000.00,"payload":"1\\n2"}\n');
     expect(headers['content-type']).toBe('application/newlines');
@@ -167,15 +167,15 @@ describe('the list format', () => {
   });
 
   test('is rejected with 406 for other media types', async () =>
-    expect((await ask('GET', '/storage/tabs', { headers: { accept: 'text/html' } })).status).toBe(406));
+    expect((await send('GET', '/storage/tabs', { headers: { accept: 'text/html' } })).status).toBe(406));
 });
 
 test('a streamed list excludes records that are written during the response', async () => {
   const payload = 'x'.repeat(200_000);
   const ids = Array.from({ length: 8 }, (_, index) => `r${index}`);
-  await ask('POST', '/storage/tabs', { body: ids.map((id) => ({ id, payload })) });
-  const reading = ask('GET', '/storage/tabs?full=1&sort=oldest');
-  const writing = ask('PUT', '/storage/tabs/new', { body: { payload } });
+  await send('POST', '/storage/tabs', { body: ids.map((id) => ({ id, payload })) });
+  const reading = send('GET', '/storage/tabs?full=1&sort=oldest');
+  const writing = send('PUT', '/storage/tabs/new', { body: { payload } });
   const { json, headers } = await reading;
   await writing;
   expect((json as { id: string }[]).map(({ id }) => id)).toEqual(ids);
@@ -183,19 +183,19 @@ test('a streamed list excludes records that are written during the response', as
 });
 
 test.each(['newest', 'oldest', 'index'])('sort=%s reads each page from an index without sorting', async (order) => {
-  const asked: string[] = [];
+  const queries: string[] = [];
   const { database } = service;
   const prepare = database.prepare.bind(database);
   database.prepare = (sql) => {
-    asked.push(sql);
+    queries.push(sql);
     return prepare(sql);
   };
   const payload = 'x'.repeat(200_000);
-  await ask('POST', '/storage/tabs', { body: ['a', 'b', 'c', 'd'].map((id) => ({ id, payload })) });
-  const { headers } = await ask('GET', `/storage/tabs?full=1&newer=0&sort=${order}&limit=3`);
+  await send('POST', '/storage/tabs', { body: ['a', 'b', 'c', 'd'].map((id) => ({ id, payload })) });
+  const { headers } = await send('GET', `/storage/tabs?full=1&newer=0&sort=${order}&limit=3`);
   expect(headers['x-weave-next-offset']).toBeDefined();
-  expect(asked).toHaveLength(2);
-  const plans = asked.flatMap((sql) =>
+  expect(queries).toHaveLength(2);
+  const plans = queries.flatMap((sql) =>
     prepare(`EXPLAIN QUERY PLAN ${sql}`)
       .all()
       .map(({ detail }) => detail),
@@ -223,7 +223,7 @@ test('counting records uses a covering index', () => {
 test('a read error aborts a streamed list, so that it does not appear complete', async () => {
   // Store more data than the socket buffers hold.
   const payload = 'x'.repeat(2_600_000);
-  for (let index = 0; index < 14; index += 1) await ask('PUT', `/storage/tabs/r${index}`, { body: { payload } });
+  for (let index = 0; index < 14; index += 1) await send('PUT', `/storage/tabs/r${index}`, { body: { payload } });
   const address = await service.app.listen({ host: '127.0.0.1', port: 0 });
   const resource = '/1.5/7/storage/tabs?full=1';
   const authorization = authorizationOf(tokenOf({ uid: 7 }), { method: 'GET', resource });

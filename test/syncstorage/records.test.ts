@@ -1,20 +1,20 @@
 /** Tests record field validation, partial updates and expiry. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { type Ask, openStorageService, type StorageService } from './support/storage-service.ts';
+import { openStorageService, type SendRequest, type StorageService } from './support/storage-service.ts';
 
 let service: StorageService;
-let ask: Ask;
+let send: SendRequest;
 beforeEach(() => {
   service = openStorageService();
-  ask = service.user(7);
+  send = service.user(7);
 });
 afterEach(() => service.close());
 
-const put = async (fields: object) => ask('PUT', '/storage/tabs/a', { body: fields });
-const read = async () => (await ask('GET', '/storage/tabs/a')).json;
+const put = async (fields: object) => send('PUT', '/storage/tabs/a', { body: fields });
+const read = async () => (await send('GET', '/storage/tabs/a')).json;
 
-const WRONG = [
+const INVALID_FIELDS = [
   ['a non-string payload', { payload: 42 }],
   ['a non-numeric sortindex', { sortindex: '1' }],
   ['a fractional sortindex', { sortindex: 1.5 }],
@@ -28,14 +28,14 @@ const WRONG = [
 ] as const;
 
 describe('a PUT is rejected with code 8 for', () => {
-  test.each(WRONG)('%s', async (_, fields) => {
+  test.each(INVALID_FIELDS)('%s', async (_, fields) => {
     const { status, text } = await put(fields);
     expect([status, text]).toEqual([400, '8']);
-    expect((await ask('GET', '/info/collections')).text).toBe('{}');
+    expect((await send('GET', '/info/collections')).text).toBe('{}');
   });
 
   test.each(['', '{', '"text"', '42', 'null', '[]', '[{"id":"a"}]'])('the body %j', async (body) => {
-    const { status, text } = await ask('PUT', '/storage/tabs/a', { body });
+    const { status, text } = await send('PUT', '/storage/tabs/a', { body });
     expect([status, text]).toEqual([400, '8']);
   });
 
@@ -44,12 +44,12 @@ describe('a PUT is rejected with code 8 for', () => {
   );
 });
 
-test.each(WRONG)('%s fails only that record in a POST', async (_, fields) => {
+test.each(INVALID_FIELDS)('%s fails only that record in a POST', async (_, fields) => {
   const body = [{ id: 'a', payload: 'x' }, { id: 'b', ...fields }, { id: 'c' }];
-  const { status, json } = await ask('POST', '/storage/tabs', { body });
+  const { status, json } = await send('POST', '/storage/tabs', { body });
   expect(status).toBe(200);
   expect(json).toMatchObject({ success: ['a', 'c'], failed: { b: expect.any(String) } });
-  expect((await ask('GET', '/storage/tabs')).json).toEqual(['c', 'a']);
+  expect((await send('GET', '/storage/tabs')).json).toEqual(['c', 'a']);
 });
 
 test.each([0, 1, -999_999_999, 999_999_999])('a sortindex may be %d', async (sortindex) => {
@@ -92,7 +92,7 @@ describe('a partial update', () => {
   ])('with %j keeps omitted and null fields', async (change, fields) => {
     await put(change);
     expect(await read()).toEqual({ id: 'a', ...fields });
-    expect((await ask('GET', '/info/collections')).text).toBe('{"tabs":1700000001.00}');
+    expect((await send('GET', '/info/collections')).text).toBe('{"tabs":1700000001.00}');
   });
 
   test('with a null ttl keeps the expiry', async () => {
@@ -119,16 +119,16 @@ describe('an expired record is absent', () => {
   });
 
   test('for reads, counts and deletes', async () => {
-    expect((await ask('GET', '/storage/tabs')).text).toBe('[]');
-    expect((await ask('GET', '/storage/tabs?ids=a&full=1')).text).toBe('[]');
-    expect((await ask('GET', '/info/collections')).text).toBe('{"tabs":1700000000.00}');
-    expect((await ask('GET', '/info/collection_counts')).text).toBe('{"tabs":0}');
-    expect((await ask('DELETE', '/storage/tabs/a')).status).toBe(404);
+    expect((await send('GET', '/storage/tabs')).text).toBe('[]');
+    expect((await send('GET', '/storage/tabs?ids=a&full=1')).text).toBe('[]');
+    expect((await send('GET', '/info/collections')).text).toBe('{"tabs":1700000000.00}');
+    expect((await send('GET', '/info/collection_counts')).text).toBe('{"tabs":0}');
+    expect((await send('DELETE', '/storage/tabs/a')).status).toBe(404);
   });
 
   test('for conditional requests', async () => {
     const headers = { 'x-if-unmodified-since': '0' };
-    expect((await ask('PUT', '/storage/tabs/a', { body: { payload: 'y' }, headers })).status).toBe(200);
+    expect((await send('PUT', '/storage/tabs/a', { body: { payload: 'y' }, headers })).status).toBe(200);
   });
 
   test.each([{ sortindex: 4 }, { ttl: 100 }, {}])(
@@ -156,7 +156,7 @@ test('a record with ttl 0 expires immediately', async () => {
 test('expiry uses the wall clock, so a record can still be updated after the clock is set back', async () => {
   await put({ payload: 'x', ttl: 1800 });
   service.clock.ms += 3_600_000;
-  await ask('PUT', '/storage/tabs/b', { body: {} });
+  await send('PUT', '/storage/tabs/b', { body: {} });
   service.clock.ms -= 3_600_000;
   await put({ sortindex: 1 });
   expect(await read()).toEqual({ id: 'a', modified: 1_700_003_600.01, payload: 'x', sortindex: 1 });

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { FastifyRequest } from 'fastify';
-import { renewRecords } from '../../app/operator/backup/records.ts';
+import { prepareRestoredRecords } from '../../app/operator/backup/records.ts';
 import { writeHawkHeader } from '../../app/platform/hawk/header.ts';
 import { hawkMac, hawkPayloadHash } from '../../app/platform/hawk/mac.ts';
 import { createAuthentication } from '../../app/syncstorage/authentication.ts';
@@ -96,7 +96,7 @@ test.each([true, false])('a restore keeps later revocations if it keeps the acco
     const [file, newerFile] = [join(folder, 'backup.sqlite'), join(folder, 'newer.sqlite')];
     revokedUsers().add([7]);
     service.database.prepare('VACUUM INTO ?').run(newerFile);
-    renewRecords({ file, newerFile, keepsAccounts, users: [], now: START / 10 });
+    prepareRestoredRecords({ file, newerFile, keepsAccounts, users: [], now: START / 10 });
     using restored = openRecords(file);
     expect(createRevokedUsers(restored, () => START / 10).has(7)).toBe(keepsAccounts);
   } finally {

@@ -1,17 +1,22 @@
 /** Tests the response body and timestamp headers of each storage route. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { type Answer, type Ask, openStorageService, type StorageService } from './support/storage-service.ts';
+import {
+  openStorageService,
+  type SendRequest,
+  type StorageResponse,
+  type StorageService,
+} from './support/storage-service.ts';
 
 let service: StorageService;
-let ask: Ask;
+let send: SendRequest;
 beforeEach(() => {
   service = openStorageService();
-  ask = service.user(7);
+  send = service.user(7);
 });
 afterEach(() => service.close());
 
-const essence = ({ status, text, headers }: Answer) => [status, text, headers['x-last-modified']];
+const summarize = ({ status, text, headers }: StorageResponse) => [status, text, headers['x-last-modified']];
 
 describe('with two tabs written at .00 and a bookmark at .10', () => {
   beforeEach(async () => {
@@ -19,9 +24,9 @@ describe('with two tabs written at .00 and a bookmark at .10', () => {
       { id: 'a', payload: 'x'.repeat(1024), sortindex: 5 },
       { id: 'b', payload: 'é'.repeat(256) },
     ];
-    await ask('POST', '/storage/tabs', { body: tabs });
+    await send('POST', '/storage/tabs', { body: tabs });
     service.clock.ms += 100;
-    await ask('PUT', '/storage/bookmarks/c', { body: { payload: '"' } });
+    await send('PUT', '/storage/bookmarks/c', { body: { payload: '"' } });
     service.clock.ms += 100;
   });
 
@@ -36,10 +41,10 @@ describe('with two tabs written at .00 and a bookmark at .10', () => {
     ['/storage/nothing', '[]', '0.00'],
     ['/storage/bookmarks/c', '{"id":"c","modified":1700000000.10,"payload":"\\""}', '1700000000.10'],
   ])('GET %s', async (path, body, lastModified) => {
-    const answer = await ask('GET', path);
-    expect(essence(answer)).toEqual([200, body, lastModified]);
-    expect(answer.headers['content-type']).toMatch(/^application\/json/);
-    expect(answer.headers['x-weave-timestamp']).toBe('1700000000.20');
+    const response = await send('GET', path);
+    expect(summarize(response)).toEqual([200, body, lastModified]);
+    expect(response.headers['content-type']).toMatch(/^application\/json/);
+    expect(response.headers['x-weave-timestamp']).toBe('1700000000.20');
   });
 
   test.each([
@@ -54,31 +59,31 @@ describe('with two tabs written at .00 and a bookmark at .10', () => {
   ] as const)(
     '%s %s uses the same timestamp in the body, the headers and the store',
     async (method, path, body, text) => {
-      const answer = await ask(method, path, body === undefined ? {} : { body });
-      expect(essence(answer)).toEqual([200, text, '1700000000.20']);
-      expect(answer.headers['x-weave-timestamp']).toBe('1700000000.20');
-      expect((await ask('GET', '/info/collections')).headers['x-last-modified']).toBe('1700000000.20');
+      const response = await send(method, path, body === undefined ? {} : { body });
+      expect(summarize(response)).toEqual([200, text, '1700000000.20']);
+      expect(response.headers['x-weave-timestamp']).toBe('1700000000.20');
+      expect((await send('GET', '/info/collections')).headers['x-last-modified']).toBe('1700000000.20');
     },
   );
 
   test("deleting a record keeps the others and updates the collection's timestamp", async () => {
-    await ask('DELETE', '/storage/tabs/a');
-    expect(essence(await ask('GET', '/storage/tabs'))).toEqual([200, '["b"]', '1700000000.20']);
-    expect((await ask('DELETE', '/storage/tabs/a')).status).toBe(404);
+    await send('DELETE', '/storage/tabs/a');
+    expect(summarize(await send('GET', '/storage/tabs'))).toEqual([200, '["b"]', '1700000000.20']);
+    expect((await send('DELETE', '/storage/tabs/a')).status).toBe(404);
   });
 
   test('deleting the last record leaves an empty collection', async () => {
-    await ask('DELETE', '/storage/tabs?ids=a,b');
-    expect((await ask('GET', '/info/collections')).text).toBe('{"bookmarks":1700000000.10,"tabs":1700000000.20}');
-    expect((await ask('GET', '/info/collection_counts')).text).toBe('{"bookmarks":1,"tabs":0}');
+    await send('DELETE', '/storage/tabs?ids=a,b');
+    expect((await send('GET', '/info/collections')).text).toBe('{"bookmarks":1700000000.10,"tabs":1700000000.20}');
+    expect((await send('GET', '/info/collection_counts')).text).toBe('{"bookmarks":1,"tabs":0}');
   });
 
   test('a deleted collection can be recreated without its old records', async () => {
-    await ask('DELETE', '/storage/tabs');
-    expect((await ask('GET', '/info/collections')).text).toBe('{"bookmarks":1700000000.10}');
-    expect(essence(await ask('GET', '/storage/tabs'))).toEqual([200, '[]', '0.00']);
-    await ask('PUT', '/storage/tabs/a', { body: { sortindex: 1 } });
-    expect((await ask('GET', '/storage/tabs?full=1')).json).toEqual([
+    await send('DELETE', '/storage/tabs');
+    expect((await send('GET', '/info/collections')).text).toBe('{"bookmarks":1700000000.10}');
+    expect(summarize(await send('GET', '/storage/tabs'))).toEqual([200, '[]', '0.00']);
+    await send('PUT', '/storage/tabs/a', { body: { sortindex: 1 } });
+    expect((await send('GET', '/storage/tabs?full=1')).json).toEqual([
       { id: 'a', modified: 1_700_000_000.21, payload: '', sortindex: 1 },
     ]);
   });
@@ -86,28 +91,28 @@ describe('with two tabs written at .00 and a bookmark at .10', () => {
   test.each(['/storage', ''])("DELETE %s deletes only this user's data", async (path) => {
     const other = service.user(8);
     await other('PUT', '/storage/tabs/a', { body: { payload: 'theirs' } });
-    await ask('DELETE', path);
-    expect((await ask('GET', '/info/collections')).text).toBe('{}');
+    await send('DELETE', path);
+    expect((await send('GET', '/info/collections')).text).toBe('{}');
     expect((await other('GET', '/storage/tabs')).text).toBe('["a"]');
   });
 });
 
 test('a new user has empty storage with timestamp 0', async () => {
-  expect(essence(await ask('GET', '/info/collections'))).toEqual([200, '{}', '0.00']);
-  expect(essence(await ask('GET', '/info/quota'))).toEqual([200, '[0,null]', '0.00']);
+  expect(summarize(await send('GET', '/info/collections'))).toEqual([200, '{}', '0.00']);
+  expect(summarize(await send('GET', '/info/quota'))).toEqual([200, '[0,null]', '0.00']);
 });
 
 test('names and ids are percent-decoded once', async () => {
-  await ask('PUT', '/storage/a.b-c_D/%7Ba%2Fb%2525%7D', { body: { payload: 'x' } });
-  expect((await ask('GET', '/storage/a.b-c_D')).json).toEqual(['{a/b%25}']);
-  expect((await ask('GET', '/storage/a%2Eb-c_D/%7ba%2fb%2525%7d')).status).toBe(200);
+  await send('PUT', '/storage/a.b-c_D/%7Ba%2Fb%2525%7D', { body: { payload: 'x' } });
+  expect((await send('GET', '/storage/a.b-c_D')).json).toEqual(['{a/b%25}']);
+  expect((await send('GET', '/storage/a%2Eb-c_D/%7ba%2fb%2525%7d')).status).toBe(200);
 });
 
 test('collection names are limited to 32 characters, and ids to 64', async () => {
   const path = (name: number, id: number) => `/storage/${'n'.repeat(name)}/${'%41'.repeat(id)}`;
-  expect((await ask('PUT', path(32, 64), { body: {} })).status).toBe(200);
-  expect((await ask('PUT', path(33, 64), { body: {} })).status).toBe(404);
-  expect((await ask('PUT', path(32, 65), { body: {} })).status).toBe(404);
+  expect((await send('PUT', path(32, 64), { body: {} })).status).toBe(200);
+  expect((await send('PUT', path(33, 64), { body: {} })).status).toBe(404);
+  expect((await send('PUT', path(32, 65), { body: {} })).status).toBe(404);
 });
 
 describe('errors have a numeric body and X-Weave-Timestamp', () => {
@@ -125,10 +130,10 @@ describe('errors have a numeric body and X-Weave-Timestamp', () => {
     ['GET', '/storage', 405],
     ['DELETE', '/info/collections', 405],
   ] as const)('%s %s: %d', async (method, path, status) => {
-    const answer = await ask(method, path);
-    expect([answer.status, answer.text]).toEqual([status, '0']);
-    expect(answer.headers['content-type']).toMatch(/^application\/json/);
-    expect(answer.headers['x-weave-timestamp']).toBe('1700000000.00');
+    const response = await send(method, path);
+    expect([response.status, response.text]).toEqual([status, '0']);
+    expect(response.headers['content-type']).toMatch(/^application\/json/);
+    expect(response.headers['x-weave-timestamp']).toBe('1700000000.00');
   });
 
   test('an eleven-digit uid gets 404', async () => {

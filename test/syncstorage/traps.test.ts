@@ -1,15 +1,15 @@
 /** Guards against bugs that have caused data loss or sync outages in other storage servers. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
-import { type Ask, openStorageService, type StorageService } from './support/storage-service.ts';
+import { openStorageService, type SendRequest, type StorageService } from './support/storage-service.ts';
 
 const HOUR = 3_600_000;
 
 let service: StorageService;
-let ask: Ask;
+let send: SendRequest;
 beforeEach(() => {
   service = openStorageService();
-  ask = service.user(7);
+  send = service.user(7);
 });
 afterEach(() => service.close());
 
@@ -18,7 +18,7 @@ describe('failures never return 404, which would make clients wipe their data', 
     'GET %s gets 503 with Retry-After while the database fails',
     async (path) => {
       service.database.exec('DROP TABLE collections');
-      const { status, headers, text } = await ask('GET', path);
+      const { status, headers, text } = await send('GET', path);
       expect([status, headers['retry-after'], text]).toEqual([503, '10', '0']);
     },
   );
@@ -34,9 +34,9 @@ describe('failures never return 404, which would make clients wipe their data', 
 });
 
 test("a record is returned with its own timestamp, not its collection's", async () => {
-  await ask('PUT', '/storage/crypto/keys', { body: { payload: 'keys' } });
-  await ask('PUT', '/storage/crypto/other', { body: { payload: 'keys' } });
-  const { headers, json } = await ask('GET', '/storage/crypto/keys');
+  await send('PUT', '/storage/crypto/keys', { body: { payload: 'keys' } });
+  await send('PUT', '/storage/crypto/other', { body: { payload: 'keys' } });
+  const { headers, json } = await send('GET', '/storage/crypto/keys');
   expect([headers['x-last-modified'], json]).toEqual([
     '1700000000.00',
     expect.objectContaining({ modified: 1_700_000_000 }),
@@ -44,18 +44,18 @@ test("a record is returned with its own timestamp, not its collection's", async 
 });
 
 test('writes and incremental reads still work after the clock is set back an hour', async () => {
-  await ask('PUT', '/storage/tabs/a', { body: { payload: '1' } });
+  await send('PUT', '/storage/tabs/a', { body: { payload: '1' } });
   service.clock.ms -= HOUR;
   const headers = { 'x-if-unmodified-since': '1700000000.00' };
-  const written = await ask('POST', '/storage/tabs', { body: [{ id: 'b', payload: '2' }], headers });
+  const written = await send('POST', '/storage/tabs', { body: [{ id: 'b', payload: '2' }], headers });
   expect([written.status, written.headers['x-weave-timestamp']]).toEqual([200, '1700000000.01']);
-  expect((await ask('GET', '/storage/tabs?newer=1700000000.00')).json).toEqual(['b']);
+  expect((await send('GET', '/storage/tabs?newer=1700000000.00')).json).toEqual(['b']);
 });
 
 test('an empty ids parameter deletes nothing', async () => {
-  await ask('PUT', '/storage/tabs/a', { body: {} });
-  expect((await ask('DELETE', '/storage/tabs?ids=')).status).toBe(400);
-  expect((await ask('GET', '/storage/tabs')).json).toEqual(['a']);
+  await send('PUT', '/storage/tabs/a', { body: {} });
+  expect((await send('DELETE', '/storage/tabs?ids=')).status).toBe(400);
+  expect((await send('GET', '/storage/tabs')).json).toEqual(['a']);
 });
 
 test.each([
@@ -65,5 +65,5 @@ test.each([
   ['Firefox-iOS-Sync/108.1b24234 (iPad; iPhone OS 16.4.1) (Firefox)', 200],
   ['Firefox-iOS-Sync/0.0.1b1 (iPhone; iPhone OS 13.5) (Fennec)', 200],
 ])('%s gets %d, because versions before 20 crash on our headers', async (agent, status) =>
-  expect((await ask('GET', '/info/collections', { headers: { 'user-agent': agent } })).status).toBe(status),
+  expect((await send('GET', '/info/collections', { headers: { 'user-agent': agent } })).status).toBe(status),
 );

@@ -2,19 +2,19 @@
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { LIMITS } from '../../app/syncstorage/limits.ts';
-import { type Ask, openStorageService, type StorageService } from './support/storage-service.ts';
+import { openStorageService, type SendRequest, type StorageService } from './support/storage-service.ts';
 
 let service: StorageService;
-let ask: Ask;
+let send: SendRequest;
 beforeEach(() => {
   service = openStorageService();
-  ask = service.user(7);
+  send = service.user(7);
 });
 afterEach(() => service.close());
 
 const post = async (body: unknown, headers: Readonly<Record<string, string>> = {}) =>
-  ask('POST', '/storage/tabs', { body, headers });
-const stored = async () => (await ask('GET', '/storage/tabs?sort=oldest')).json;
+  send('POST', '/storage/tabs', { body, headers });
+const stored = async () => (await send('GET', '/storage/tabs?sort=oldest')).json;
 const sized = (id: string, bytes: number) => ({ id, payload: 'x'.repeat(bytes) });
 
 describe('the Content-Type', () => {
@@ -22,14 +22,14 @@ describe('the Content-Type', () => {
     'may be %s',
     async (type) => {
       expect((await post([{ id: 'a' }], { 'content-type': type })).status).toBe(200);
-      expect((await ask('PUT', '/storage/tabs/b', { body: {}, headers: { 'content-type': type } })).status).toBe(200);
+      expect((await send('PUT', '/storage/tabs/b', { body: {}, headers: { 'content-type': type } })).status).toBe(200);
     },
   );
 
   test.each(['application/octet-stream', 'text/html', 'json'])('may not be %s', async (type) => {
     const { status, text } = await post([{ id: 'a' }], { 'content-type': type });
     expect([status, text]).toEqual([415, '0']);
-    expect((await ask('PUT', '/storage/tabs/b', { body: {}, headers: { 'content-type': type } })).status).toBe(415);
+    expect((await send('PUT', '/storage/tabs/b', { body: {}, headers: { 'content-type': type } })).status).toBe(415);
     expect(await stored()).toEqual([]);
   });
 });
@@ -51,7 +51,7 @@ describe('application/newlines', () => {
   );
 
   test('is rejected for PUT', async () =>
-    expect((await ask('PUT', '/storage/tabs/a', { body: '{}', headers: lines })).status).toBe(415));
+    expect((await send('PUT', '/storage/tabs/a', { body: '{}', headers: lines })).status).toBe(415));
 });
 
 describe('the entire upload is rejected with code 8 for', () => {
@@ -67,7 +67,7 @@ describe('the entire upload is rejected with code 8 for', () => {
   ])('%s', async (_, body) => {
     const { status, text } = await post(body);
     expect([status, text]).toEqual([400, '8']);
-    expect((await ask('GET', '/info/collections')).text).toBe('{}');
+    expect((await send('GET', '/info/collections')).text).toBe('{}');
   });
 });
 
@@ -86,11 +86,11 @@ describe('payloads with an all-zero IV', () => {
   const payload = JSON.stringify({ ciphertext: 'c', IV: 'AAAAAAAAAAAAAAAAAAAAAA==', hmac: 'd' });
 
   test('are rejected in the crypto collection', async () => {
-    const answers = [
-      await ask('PUT', '/storage/crypto/keys', { body: { payload } }),
-      await ask('POST', '/storage/crypto', { body: [{ id: 'keys', payload }] }),
+    const responses = [
+      await send('PUT', '/storage/crypto/keys', { body: { payload } }),
+      await send('POST', '/storage/crypto', { body: [{ id: 'keys', payload }] }),
     ];
-    expect(answers.map(({ status, text }) => [status, text])).toEqual([
+    expect(responses.map(({ status, text }) => [status, text])).toEqual([
       [400, '8'],
       [400, '8'],
     ]);
@@ -101,7 +101,7 @@ describe('payloads with an all-zero IV', () => {
 });
 
 test('/info/configuration returns the published limits', async () => {
-  const { text, headers } = await ask('GET', '/info/configuration');
+  const { text, headers } = await send('GET', '/info/configuration');
   expect(JSON.parse(text)).toEqual({
     max_post_bytes: 2_621_440,
     max_post_records: 100,
@@ -135,7 +135,7 @@ describe('limits are inclusive', () => {
   });
 
   test('a single record may be 2.5 MiB', async () => {
-    const put = async (bytes: number) => ask('PUT', '/storage/tabs/a', { body: sized('a', bytes) });
+    const put = async (bytes: number) => send('PUT', '/storage/tabs/a', { body: sized('a', bytes) });
     expect((await put(LIMITS.max_record_payload_bytes)).status).toBe(200);
     const { status, text } = await put(LIMITS.max_record_payload_bytes + 1);
     expect([status, text]).toEqual([413, '17']);
@@ -156,9 +156,9 @@ describe('the size header', () => {
     ['x-weave-total-records', 10_000],
     ['x-weave-total-bytes', 262_144_000],
   ])('%s may be up to %d', async (name, max) => {
-    const answers = await Promise.all(
+    const responses = await Promise.all(
       [`${max}`, `${max + 1}`, 'many', '-1'].map((value) => post([], { [name]: value })),
     );
-    expect(answers.map(({ status, text }) => (status === 200 ? status : text))).toEqual([200, '17', '0', '0']);
+    expect(responses.map(({ status, text }) => (status === 200 ? status : text))).toEqual([200, '17', '0', '0']);
   });
 });

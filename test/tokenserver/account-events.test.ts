@@ -8,11 +8,11 @@ const UID = 'a0a1a2a3a4a5a6a7a8a9aaabacadaeaf';
 const EMAIL = `${UID}@accounts.example`;
 
 async function applied(message: unknown, { bySns = true } = {}): Promise<unknown> {
-  let told: unknown;
+  let received: unknown;
   const handle = createAccountEvents({
     writer: {
       applyAccountEvent: async (event) => {
-        told = event;
+        received = event;
         return { outcome: 'applied' };
       },
     },
@@ -21,7 +21,7 @@ async function applied(message: unknown, { bySns = true } = {}): Promise<unknown
   });
   const text = JSON.stringify(message);
   await handle(bySns ? JSON.stringify({ Type: 'Notification', Message: text }) : text);
-  return told;
+  return received;
 }
 
 test.each([

@@ -11,7 +11,7 @@ import { SERVICE_PATTERNS } from '../../app/assignments/services.ts';
 import { createAssignmentCommands } from '../../app/dbwriter/assignments/assign-user.ts';
 import { SYNC_SCOPE } from '../../app/oauth/scopes.ts';
 import { createIssuers } from '../../app/tokenserver/proofs/issuers.ts';
-import { createOAuthProver } from '../../app/tokenserver/proofs/oauth.ts';
+import { createOAuthAuthenticator } from '../../app/tokenserver/proofs/oauth.ts';
 import { registerWebHook } from '../../app/tokenserver/web-hook.ts';
 import { ISSUER, startTokenService, type TokenService } from '../support/token-service.ts';
 
@@ -36,7 +36,7 @@ beforeEach(async () => {
   url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   agent = new Agent();
   service = await startTokenService({
-    oauth: createOAuthProver({ url, usersHost: ISSUER, agent, now: Date.now }),
+    oauth: createOAuthAuthenticator({ url, usersHost: ISSUER, agent, now: Date.now }),
     log: pino({}, { write: (line: string) => void lines.push(JSON.parse(line)) }),
   });
   const writer = createAssignmentCommands(service.store);

@@ -18,7 +18,7 @@ const GOOD = {
   TOKENSERVER_ACCOUNTS_URL: 'https://accounts.example.org',
 };
 
-function faultsOf(changes: Readonly<Record<string, string | undefined>>): readonly string[] {
+function invalidSettings(changes: Readonly<Record<string, string | undefined>>): readonly string[] {
   try {
     readTokenserverConfig({ ...GOOD, ...changes });
   } catch (error) {
@@ -28,7 +28,7 @@ function faultsOf(changes: Readonly<Record<string, string | undefined>>): readon
   return [];
 }
 
-test('accepts valid production settings', () => expect(faultsOf({})).toEqual([]));
+test('accepts valid production settings', () => expect(invalidSettings({})).toEqual([]));
 
 test.each([
   ['plain http', { TOKENSERVER_PUBLIC_URL: 'http://tokens.example.org' }, ['TOKENSERVER_PUBLIC_URL']],
@@ -42,13 +42,13 @@ test.each([
   ['a load generator key', { TOKENSERVER_LOADTEST_KEY: 'file:/d/3' }, ['TOKENSERVER_LOADTEST_KEY']],
   ['a webhook without an OAuth server', { TOKENSERVER_WEBHOOK_AUDIENCE: 'abc' }, ['TOKENSERVER_WEBHOOK_AUDIENCE']],
   ['a TLS key without a certificate', { TOKENSERVER_TLS_PRIVATE_KEY_FILE: '/k' }, ['TOKENSERVER_TLS_CERTIFICATE_FILE']],
-])('production rejects %s', (_what, changes, faults) => expect(faultsOf(changes)).toEqual(faults));
+])('production rejects %s', (_what, changes, faults) => expect(invalidSettings(changes)).toEqual(faults));
 
 test('in loadtest, the well-known key is allowed only on loopback', () => {
   const loadtest = { TOKENSERVER_ENVIRONMENT: 'loadtest', TOKENSERVER_LOADTEST_KEY: 'well-known' };
-  expect(faultsOf(loadtest)).toEqual(['TOKENSERVER_LOADTEST_KEY']);
-  expect(faultsOf({ ...loadtest, TOKENSERVER_LISTEN_HOST: '127.0.0.1' })).toEqual([]);
-  expect(faultsOf({ ...loadtest, TOKENSERVER_LOADTEST_KEY: 'secretsmanager:loadtest/key' })).toEqual([]);
+  expect(invalidSettings(loadtest)).toEqual(['TOKENSERVER_LOADTEST_KEY']);
+  expect(invalidSettings({ ...loadtest, TOKENSERVER_LISTEN_HOST: '127.0.0.1' })).toEqual([]);
+  expect(invalidSettings({ ...loadtest, TOKENSERVER_LOADTEST_KEY: 'secretsmanager:loadtest/key' })).toEqual([]);
 });
 
 test('the discovery document lists the trusted issuers', () => {

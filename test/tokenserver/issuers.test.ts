@@ -25,8 +25,8 @@ afterEach(async () => {
   for (const server of servers.splice(0)) server.close().closeAllConnections();
 });
 
-async function serve(answer: RequestListener): Promise<string> {
-  const server = createServer(answer);
+async function serve(handler: RequestListener): Promise<string> {
+  const server = createServer(handler);
   servers.push(server);
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -59,14 +59,14 @@ test('reads both key fields, shares concurrent fetches and caches for an hour', 
 });
 
 test('uses stale keys while the issuer is down', async () => {
-  let isAway = false;
+  let isDown = false;
   const url = await serve((request, response) => {
-    if (isAway) response.writeHead(500).end();
+    if (isDown) response.writeHead(500).end();
     else documentOf({ keys: [KEY] })(request, response);
   });
   const { host, issuers } = issuersAt(url);
   await issuers.keysOf(host);
-  isAway = true;
+  isDown = true;
   clock += 24 * HOUR_MS;
   expect(await issuers.keysOf(host)).toHaveLength(1);
 });
@@ -104,12 +104,12 @@ describe('an issuer is reported unavailable within the timeout, and retried afte
     ['breaks the connection', (request) => request.socket.destroy()],
   ];
   const hanging = ['sends a body that never ends', 'sends nothing'];
-  test.each(hostile)('%s', (what, answer) =>
+  test.each(hostile)('%s', (what, handler) =>
     withFakeAbortTimeouts(async ({ requestedMs, expire }) => {
       let asked = 0;
       const url = await serve((request, response) => {
         asked += 1;
-        answer(request, response);
+        handler(request, response);
         // Late enough for the client to be reading the body; any other moment must give the same result.
         if (hanging.includes(what)) setTimeout(expire, 100);
       });
@@ -142,16 +142,16 @@ describe('issuer trust', () => {
   test('with any issuer allowed, hosts certify their own users and may delegate a limited number of times', async () => {
     const mock = new MockAgent();
     mock.disableNetConnect();
-    const says = (host: string, document: unknown) =>
+    const publish = (host: string, document: unknown) =>
       mock
         .get(`https://${host}`)
         .intercept({ path: '/.well-known/browserid' })
         .reply(200, JSON.stringify(document), { headers: { 'content-type': 'application/json' } });
-    says('a.example', { authority: 'b.example' });
-    says('b.example', { authority: 'c.example' });
-    says('c.example', { keys: [KEY] });
-    for (let n = 0; n < 10; n += 1) says(`${n}.example`, { authority: `${n + 1}.example` });
-    says('round.example', { authority: 'round.example' });
+    publish('a.example', { authority: 'b.example' });
+    publish('b.example', { authority: 'c.example' });
+    publish('c.example', { keys: [KEY] });
+    for (let n = 0; n < 10; n += 1) publish(`${n}.example`, { authority: `${n + 1}.example` });
+    publish('round.example', { authority: 'round.example' });
     const { issuers } = issuersAt('http://127.0.0.1:1', { any: true, guardedAgent: mock });
     expect(await issuers.maySpeakFor('z.example', 'z.example')).toBe(true);
     expect(await issuers.maySpeakFor('c.example', 'a.example')).toBe(true);

@@ -13,7 +13,7 @@ import { createAssertionKey, signClaims } from '../../app/loadtest/assertion-mak
 import { SYNC_SCOPE } from '../../app/oauth/scopes.ts';
 import { readJsonSecret } from '../../app/platform/secrets.ts';
 import { startBox, type TestBox } from '../support/box.ts';
-import { askNode, type StorageNode, startStorageNode } from '../support/storage-node.ts';
+import { callStorageNode, type StorageNode, startStorageNode } from '../support/storage-node.ts';
 
 interface Session {
   readonly uid: string;
@@ -66,7 +66,7 @@ async function credentialsOf(session: Session) {
   const clientState = createHash('sha256').update(Buffer.from(kB, 'hex')).digest('hex').slice(0, 32);
   return { key, cert, clientState };
 }
-async function askToken({ key, cert, clientState }: Awaited<ReturnType<typeof credentialsOf>>) {
+async function requestToken({ key, cert, clientState }: Awaited<ReturnType<typeof credentialsOf>>) {
   const audience = new URL(box.tokensUrl).origin;
   const assertion = `${cert}~${signClaims({ aud: audience, exp: Date.now() + 120_000 }, key)}`;
   const headers = { authorization: `BrowserID ${assertion}`, 'x-client-state': clientState };
@@ -80,14 +80,14 @@ test(
   'a new user gets a token that the storage node accepts',
   async () => {
     first = await credentialsOf(await client.signUp(EMAIL, PASSWORD, { preVerified: true, keys: true }));
-    const { status, body } = await askToken(first);
+    const { status, body } = await requestToken(first);
     expect(status).toBe(200);
     expect(body).toMatchObject({ hashalg: 'sha256', duration: 3600, api_endpoint: `${node.url}/1.5/${body['uid']}` });
-    const answer = await askNode(body as never);
+    const answer = await callStorageNode(body as never);
     expect(answer).toMatchObject({ status: 200, body: { uid: body['uid'], node: node.url } });
-    expect(await askNode({ ...(body as never as { id: string; api_endpoint: string }), key: 'another' })).toMatchObject(
-      { status: 401 },
-    );
+    expect(
+      await callStorageNode({ ...(body as never as { id: string; api_endpoint: string }), key: 'another' }),
+    ).toMatchObject({ status: 401 });
   },
   STEP_MS,
 );
@@ -96,7 +96,7 @@ test(
   'a second device gets the same endpoint',
   async () => {
     const second = await credentialsOf(await client.signIn(EMAIL, PASSWORD, { keys: true }));
-    const [one, other] = [await askToken(first), await askToken(second)];
+    const [one, other] = [await requestToken(first), await requestToken(second)];
     expect(other.body['api_endpoint']).toBe(one.body['api_endpoint']);
   },
   STEP_MS,
@@ -114,7 +114,7 @@ test(
     const keyId = `${made?.keyRotationTimestamp}-${Buffer.from(first.clientState, 'hex').toString('base64url')}`;
     const headers = { authorization: `Bearer ${granted.access_token}`, 'x-keyid': keyId };
     const answer = (await (await fetch(box.tokensUrl, { headers })).json()) as { api_endpoint?: string };
-    expect(answer.api_endpoint).toBe((await askToken(first)).body['api_endpoint']);
+    expect(answer.api_endpoint).toBe((await requestToken(first)).body['api_endpoint']);
   },
   STEP_MS,
 );
@@ -122,11 +122,11 @@ test(
 test(
   'a password change immediately invalidates the old certificate and keeps the endpoint',
   async () => {
-    const before = await askToken(first);
+    const before = await requestToken(first);
     await client.passwordChange(EMAIL, PASSWORD, NEW_PASSWORD, { keys: true });
-    expect(await askToken(first)).toMatchObject({ status: 401, body: { status: 'invalid-generation' } });
+    expect(await requestToken(first)).toMatchObject({ status: 401, body: { status: 'invalid-generation' } });
     const changed = await credentialsOf(await client.signIn(EMAIL, NEW_PASSWORD, { keys: true }));
-    const after = await askToken(changed);
+    const after = await requestToken(changed);
     expect(after.status).toBe(200);
     expect(after.body['api_endpoint']).toBe(before.body['api_endpoint']);
     first = changed;
@@ -137,9 +137,9 @@ test(
 test(
   'a deleted account immediately stops getting tokens',
   async () => {
-    expect((await askToken(first)).status).toBe(200);
+    expect((await requestToken(first)).status).toBe(200);
     await client.accountDestroy(EMAIL, NEW_PASSWORD);
-    expect(await askToken(first)).toMatchObject({ status: 401, body: { status: 'invalid-generation' } });
+    expect(await requestToken(first)).toMatchObject({ status: 401, body: { status: 'invalid-generation' } });
   },
   STEP_MS,
 );

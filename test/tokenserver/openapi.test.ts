@@ -3,7 +3,7 @@
 import { readFile } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
 import { tokenServerDocument } from '../../app/tokenserver/openapi.ts';
-import { tokenAnswer } from '../../app/tokenserver/token-answer.ts';
+import { tokenResponse } from '../../app/tokenserver/token-answer.ts';
 import { startTokenService } from '../support/token-service.ts';
 
 test('the committed document is up to date (regenerate with npm run openapi)', async () =>
@@ -12,6 +12,6 @@ test('the committed document is up to date (regenerate with npm run openapi)', a
 test('the token response matches the documented schema', async () => {
   const service = await startTokenService();
   const { body } = await service.ask({ authorization: `BrowserID ${service.assertion()}` });
-  expect(tokenAnswer.parse(body)).toEqual(body);
+  expect(tokenResponse.parse(body)).toEqual(body);
   await service.close();
 });

@@ -227,7 +227,7 @@ describe('a failed assertion gets the right response and metric', () => {
 });
 
 describe('a known user', () => {
-  const told = (generation: number, keysChangedAt: number) => ({
+  const claimsOf = (generation: number, keysChangedAt: number) => ({
     'fxa-generation': generation,
     'fxa-keysChangedAt': keysChangedAt,
   });
@@ -236,25 +236,30 @@ describe('a known user', () => {
     `Unacceptable client-state value ${why}`,
   ];
   beforeEach(async () => {
-    expect((await service.ask(signed(told(10, 10), OTHER_STATE))).status).toBe(200);
-    expect((await service.ask(signed(told(20, 20), STATE))).status).toBe(200);
+    expect((await service.ask(signed(claimsOf(10, 10), OTHER_STATE))).status).toBe(200);
+    expect((await service.ask(signed(claimsOf(20, 20), STATE))).status).toBe(200);
   });
 
   test.each([
-    ['an old generation', told(19, 20), STATE, [401, 'invalid-generation', 'body', '', 'Unauthorized']],
-    ['old keys', told(20, 19), STATE, [401, 'invalid-keysChangedAt', 'body', '', 'Unauthorized']],
-    ['keys newer than the generation', told(20, 21), STATE, [401, 'invalid-keysChangedAt', 'body', '', 'Unauthorized']],
-    ['no client state', told(21, 21), '', badState('empty string')],
-    ['a previous client state', told(21, 21), OTHER_STATE, badState('stale value')],
-    ['a new client state alone', told(20, 20), 'cc', badState('new value with no generation change')],
-    ['a new client state without keys', told(21, 20), 'cc', badState('new value with no keys_changed_at change')],
+    ['an old generation', claimsOf(19, 20), STATE, [401, 'invalid-generation', 'body', '', 'Unauthorized']],
+    ['old keys', claimsOf(20, 19), STATE, [401, 'invalid-keysChangedAt', 'body', '', 'Unauthorized']],
+    [
+      'keys newer than the generation',
+      claimsOf(20, 21),
+      STATE,
+      [401, 'invalid-keysChangedAt', 'body', '', 'Unauthorized'],
+    ],
+    ['no client state', claimsOf(21, 21), '', badState('empty string')],
+    ['a previous client state', claimsOf(21, 21), OTHER_STATE, badState('stale value')],
+    ['a new client state alone', claimsOf(20, 20), 'cc', badState('new value with no generation change')],
+    ['a new client state without keys', claimsOf(21, 20), 'cc', badState('new value with no keys_changed_at change')],
   ])('is rejected for %s', async (_what, claims, clientState, expected) =>
     expect(await refusal(signed(claims, clientState))).toEqual(expected),
   );
 
   test('gets a new uid on the same node after a key change', async () => {
-    const before = await service.ask(signed(told(20, 20), STATE));
-    const after = await service.ask(signed(told(30, 30), 'cc'.repeat(16)));
+    const before = await service.ask(signed(claimsOf(20, 20), STATE));
+    const after = await service.ask(signed(claimsOf(30, 30), 'cc'.repeat(16)));
     expect(after.status).toBe(200);
     expect(after.body['uid']).not.toBe(before.body['uid']);
     expect(after.body['api_endpoint']).toBe(`${NODE}/1.5/${after.body['uid']}`);
@@ -262,7 +267,7 @@ describe('a known user', () => {
 
   test('is rejected at any generation once retired', async () => {
     await service.store.retireUser(`user@${ISSUER}`);
-    for (const claims of [{}, told(2 ** 52, 2 ** 52)])
+    for (const claims of [{}, claimsOf(2 ** 52, 2 ** 52)])
       expect(await refusal(signed(claims))).toEqual([401, 'invalid-generation', 'body', '', 'Unauthorized']);
   });
 });

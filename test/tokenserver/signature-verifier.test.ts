@@ -15,9 +15,9 @@ test('verifies many valid assertions concurrently', async () => {
 
 test('rejects calls while the queue is full', async () => {
   const canary = createCanary(createAssertionVerifier({ waitingMax: 2 }));
-  const asked = [canary(), canary()];
+  const pending = [canary(), canary()];
   await expect(canary()).rejects.toThrow('2 assertions are already pending verification');
-  await Promise.all(asked);
+  await Promise.all(pending);
   await expect(canary()).resolves.toBeUndefined();
 });
 

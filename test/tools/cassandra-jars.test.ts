@@ -13,7 +13,7 @@ const PINS = { version: '5.0.9', jolokiaVersion: '2.2.9', jarsSha256: JARS_SHA25
 let folder: string;
 /** Puts the test's `bin` directory first on the PATH. */
 const environment = () => ({ ...process.env, PATH: `${join(folder, 'bin')}:${process.env['PATH']}` });
-const asked = () => ({ cacheFolder: join(folder, 'cache'), pins: PINS, environment: environment() });
+const fetchOptions = () => ({ cacheFolder: join(folder, 'cache'), pins: PINS, environment: environment() });
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
 });
@@ -34,7 +34,7 @@ const JARS = 'printf one >"$folder/one.jar"; printf two >"$folder/two.jar"';
 
 test('concurrent downloads all get the complete jars and leave no temporary files', async () => {
   putMaven(JARS);
-  const fetched = await Promise.all(Array.from({ length: 4 }, () => fetchCassandra(asked())));
+  const fetched = await Promise.all(Array.from({ length: 4 }, () => fetchCassandra(fetchOptions())));
   expect(new Set(fetched)).toEqual(new Set([join(folder, 'cache', 'cassandra-5.0.9', 'lib')]));
   expect(readdirSync(join(folder, 'cache', 'cassandra-5.0.9'))).toEqual(['lib']);
   expect(readdirSync(fetched[0] ?? '').sort()).toEqual(['one.jar', 'two.jar']);
@@ -45,9 +45,9 @@ test('reuses cached jars and replaces those that do not match the digest', async
   const lib = join(folder, 'cache', 'cassandra-5.0.9', 'lib');
   mkdirSync(lib, { recursive: true });
   writeFileSync(join(lib, 'one.jar'), 'another');
-  await fetchCassandra(asked());
+  await fetchCassandra(fetchOptions());
   putMavenThatFails();
-  expect(await fetchCassandra(asked())).toBe(lib);
+  expect(await fetchCassandra(fetchOptions())).toBe(lib);
 });
 
 function putMavenThatFails(): void {
@@ -56,7 +56,7 @@ function putMavenThatFails(): void {
 
 test('rejects and discards a download with the wrong digest', async () => {
   putMaven(`${JARS}; printf evil >"$folder/three.jar"`);
-  const fetching = fetchCassandra(asked());
+  const fetching = fetchCassandra(fetchOptions());
   await expect(fetching).rejects.toThrow(`the jars of Cassandra 5.0.9 must have the digest ${JARS_SHA256}, got `);
   expect(existsSync(join(folder, 'cache', 'cassandra-5.0.9', 'lib'))).toBe(false);
 });
@@ -64,7 +64,7 @@ test('rejects and discards a download with the wrong digest', async () => {
 test("reports a Maven failure with Maven's output and the prerequisites", async () => {
   putMaven('');
   putMavenThatFails();
-  const fetching = fetchCassandra(asked());
+  const fetching = fetchCassandra(fetchOptions());
   await expect(fetching).rejects.toThrow(/it needs java, mvn .* on its first run\nno route to host/);
   expect(readdirSync(join(folder, 'cache', 'cassandra-5.0.9'))).toEqual([]);
 });

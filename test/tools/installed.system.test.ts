@@ -22,7 +22,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { loadEnvironments } from '../../regions/environments.ts';
 
 const run = promisify(execFile);
-const SLOW_MS_MAX = 300_000;
+const TEST_TIMEOUT_MS = 300_000;
 const NOBODY = 65_534;
 
 /** Root can write anywhere, so drop to the user `nobody`. */
@@ -35,30 +35,30 @@ const PATH = (process.env['PATH'] ?? '')
 let folder: string;
 let program: string;
 /** The working directory of the commands. */
-let here: string;
-const options = () => ({ cwd: here, env: { PATH, HOME: here }, ...user });
+let workDir: string;
+const options = () => ({ cwd: workDir, env: { PATH, HOME: workDir }, ...user });
 
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), 'picl-idp test-'));
   chmodSync(folder, 0o755);
   const project = join(folder, 'project');
-  here = join(folder, 'here');
-  for (const made of [project, here]) mkdirSync(made);
-  if (user.uid !== undefined) chownSync(here, user.uid, user.gid);
+  workDir = join(folder, 'here');
+  for (const made of [project, workDir]) mkdirSync(made);
+  if (user.uid !== undefined) chownSync(workDir, user.uid, user.gid);
   const env = { ...process.env, PATH };
   const { stdout } = await run('npm', ['pack', '--silent', '--pack-destination', folder], { env });
   const file = join(folder, stdout.trim());
-  await bringPackages(project);
+  await copyDependencies(project);
   await run('npm', ['install', '--ignore-scripts', '--prefer-offline', '--no-audit', file], { cwd: project, env });
   program = join(project, 'node_modules/.bin/picl-idp');
-}, SLOW_MS_MAX);
+}, TEST_TIMEOUT_MS);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 /**
  * Pre-populates `node_modules` with the production dependencies, which saves npm 30 seconds of unpacking. npm still
  * fetches any that are missing or wrong.
  */
-async function bringPackages(project: string): Promise<void> {
+async function copyDependencies(project: string): Promise<void> {
   const { packages } = JSON.parse(readFileSync('package-lock.json', 'utf8')) as {
     packages: Readonly<Record<string, { readonly dev?: boolean }>>;
   };
@@ -79,26 +79,26 @@ test(
   async () => {
     const box = spawn(program, ['start', '--port', '0', '--mail-port', '0'], options());
     const ended = new Promise((resolve) => box.once('exit', resolve));
-    let said = '';
+    let output = '';
     const ready = new Promise<string | undefined>((resolve) => {
       box.stdout.on('data', (text) => {
-        said += text;
-        const [, url] = /^ready (\S+) /m.exec(said) ?? [];
+        output += text;
+        const [, url] = /^ready (\S+) /m.exec(output) ?? [];
         if (url !== undefined) resolve(url);
       });
       box.once('exit', () => resolve(undefined));
     });
     box.stderr.on('data', (text) => {
-      said += text;
+      output += text;
     });
     const url = await ready;
-    if (url === undefined) throw new Error(`the box did not get ready:\n${said}`);
+    if (url === undefined) throw new Error(`the box did not get ready:\n${output}`);
     expect((await fetch(`${url}/__heartbeat__`)).status).toBe(200);
-    expect(existsSync(join(here, 'data/accounts.sqlite'))).toBe(true);
+    expect(existsSync(join(workDir, 'data/accounts.sqlite'))).toBe(true);
     box.kill('SIGTERM');
     expect(await ended).toBe(0);
   },
-  SLOW_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -106,7 +106,7 @@ test(
   async () => {
     const { stdout } = await run(program, ['start', '--help'], options());
     expect(stdout).toMatch(/^Usage: picl-idp start \[options\]\n[\s\S]* --port <number> /);
-    const key = join(here, 'keys.json');
+    const key = join(workDir, 'keys.json');
     await run(program, ['keys', 'create', '--file', key], options());
     expect(existsSync(key)).toBe(true);
     // The package includes the environment definitions.
@@ -123,5 +123,5 @@ test(
       stderr: expect.stringMatching(/^picl-idp: assembly: .*"npm run synth" in a checkout to create it.*\n$/),
     });
   },
-  SLOW_MS_MAX,
+  TEST_TIMEOUT_MS,
 );

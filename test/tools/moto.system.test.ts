@@ -4,14 +4,14 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { GetCallerIdentityCommand, STSClient } from '@aws-sdk/client-sts';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../tools/moto/moto.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
 
 let motos: readonly Moto[];
 
 // Start two concurrently, as parallel test files do. The first one creates the Python environment.
 beforeAll(async () => {
   motos = await Promise.all([startMoto(), startMoto({ accountId: '210987654321' })]);
-}, MOTO_START_MS_MAX);
+}, MOTO_START_TIMEOUT_MS);
 afterAll(() => Promise.all(motos.map((moto) => moto.stop())));
 
 test('two servers run side by side with separate accounts', async () =>

@@ -5,30 +5,30 @@ import { runInNewContext } from 'node:vm';
 import { expect, test } from '@jest/globals';
 
 /** Runs the check as the given Node version and returns its message and exit code. */
-function told(version: string): readonly unknown[] {
-  const said: unknown[] = [];
+function runCheck(version: string): readonly unknown[] {
+  const output: unknown[] = [];
   const process = {
     versions: { node: version },
-    stderr: { write: (text: string) => said.push(text) },
-    exit: (code: number) => said.push(code),
+    stderr: { write: (text: string) => output.push(text) },
+    exit: (code: number) => output.push(code),
   };
   runInNewContext(readFileSync('tools/node-version.cjs', 'utf8'), { process });
-  return said;
+  return output;
 }
 
 test('rejects an old Node and silently accepts the required version', () => {
   const message = 'Node 20.20.2 is too old: 24 or later is needed. On Linux, npm ci installs it.\n';
-  expect(told('20.20.2')).toEqual([message, 1]);
-  expect(told('24.0.0')).toEqual([]);
+  expect(runCheck('20.20.2')).toEqual([message, 1]);
+  expect(runCheck('24.0.0')).toEqual([]);
 });
 
 test('every TypeScript npm script checks the Node version first', () => {
   const { scripts } = JSON.parse(readFileSync('package.json', 'utf8')) as { scripts: Record<string, string> };
-  const late = Object.entries(scripts).filter(
+  const unchecked = Object.entries(scripts).filter(
     ([name, script]) =>
       /\bnode .*\w\.ts\b/.test(script) &&
       !/^test/.test(name) &&
       !/node --require \.\/tools\/node-version\.cjs /.test(script),
   );
-  expect(late.map(([name]) => name)).toEqual([]);
+  expect(unchecked.map(([name]) => name)).toEqual([]);
 });

@@ -20,16 +20,16 @@ const readJson = (path: string) => JSON.parse(readFileSync(path, 'utf8'));
 const manifest = readJson('package.json');
 
 /** Matches static imports, except type-only ones. */
-const LOADED_ALONG = /^(?:import|export)(?! type\b)(?:[^;'"]*?\bfrom)? '([^']+)';/gm;
-const LOADED_LATER = /\bimport\('([^']+)'\)/g;
+const STATIC_IMPORT = /^(?:import|export)(?! type\b)(?:[^;'"]*?\bfrom)? '([^']+)';/gm;
+const DYNAMIC_IMPORT = /\bimport\('([^']+)'\)/g;
 
 /** Returns the files and non-builtin packages that the given files import transitively. */
-function loadedFrom(files: readonly string[], ...ways: readonly RegExp[]) {
+function loadedFrom(files: readonly string[], ...patterns: readonly RegExp[]) {
   const reached = new Set(files);
   const packages = new Set<string>();
   for (const file of reached) {
     const text = readFileSync(file, 'utf8');
-    for (const [, name = ''] of ways.flatMap((way) => [...text.matchAll(way)])) {
+    for (const [, name = ''] of patterns.flatMap((pattern) => [...text.matchAll(pattern)])) {
       if (name.startsWith('.')) reached.add(normalize(join(dirname(file), name)));
       else if (!name.startsWith('node:')) packages.add(/^(?:@[^/]+\/)?[^/]+/.exec(name)?.[0] ?? name);
     }
@@ -48,7 +48,7 @@ test('npm ci gives no engine warnings on Node 20, which only has to run npm', ()
 });
 
 test('--help loads no package except commander', () => {
-  const { files, packages } = loadedFrom(['operator/picl-idp.ts'], LOADED_ALONG);
+  const { files, packages } = loadedFrom(['operator/picl-idp.ts'], STATIC_IMPORT);
   expect(files).toContain('app/operator/firefox/command.ts');
   expect(packages).toEqual(['commander']);
 });
@@ -57,7 +57,7 @@ test('the package includes every file and dependency that it imports', () => {
   const programs = ['app', 'operator']
     .flatMap((folder) => sourceFilesBelow('.', folder))
     .filter((file) => file.endsWith('.ts'));
-  const { files, packages } = loadedFrom([...programs, 'tools/start.ts'], LOADED_ALONG, LOADED_LATER);
+  const { files, packages } = loadedFrom([...programs, 'tools/start.ts'], STATIC_IMPORT, DYNAMIC_IMPORT);
   expect(files).toContain('tools/cassandra/jars.ts');
   const folders = new Set(files.map((file) => file.split('/')[0]));
   // The docs are shipped but never imported.

@@ -24,17 +24,17 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { openDataFolder } from '../../app/box/data-folder.ts';
 import { findPorts } from '../../app/box/ports.ts';
 import { buildRelease } from '../../tools/release.ts';
-import { processesBelow } from '../support/processes.ts';
+import { descendantProcesses } from '../support/processes.ts';
 import { readUnit } from '../support/unit-file.ts';
 
-const SLOW_MS_MAX = 60_000;
-const ANSWER_MS_MAX = 30_000;
+const TEST_TIMEOUT_MS = 60_000;
+const STARTUP_TIMEOUT_MS = 30_000;
 const HOST = 'localhost';
 const COMMIT = '0123456789abcdef0123456789abcdef01234567';
 
-let machine: string;
+let hostRoot: string;
 let release: string;
-let authority: string;
+let caFile: string;
 let settings: Readonly<Record<string, Readonly<Record<string, string>>>>;
 let urls: Readonly<Record<string, string>>;
 const children: ChildProcess[] = [];
@@ -42,34 +42,38 @@ const children: ChildProcess[] = [];
 /** Returns a unit's `ExecStart` commands, with `/opt`, `/run` and the host name redirected for the test. */
 const commandsOf = (role: string) =>
   (readUnit(`picl-idp-${role}.service`).get('ExecStart') ?? []).map((line) =>
-    line.replaceAll('/opt/', `${machine}/opt/`).replaceAll('%t/', `${machine}/run/`).replaceAll('%H', HOST).split(' '),
+    line
+      .replaceAll('/opt/', `${hostRoot}/opt/`)
+      .replaceAll('%t/', `${hostRoot}/run/`)
+      .replaceAll('%H', HOST)
+      .split(' '),
   );
 
 beforeAll(async () => {
-  machine = mkdtempSync(join(tmpdir(), 'picl-idp-machine-'));
-  release = join(machine, 'opt/picl-idp/release');
-  const node = join(machine, 'opt/picl-idp/node/bin/node');
+  hostRoot = mkdtempSync(join(tmpdir(), 'picl-idp-machine-'));
+  release = join(hostRoot, 'opt/picl-idp/release');
+  const node = join(hostRoot, 'opt/picl-idp/node/bin/node');
   mkdirSync(dirname(node), { recursive: true });
   copyFileSync(process.execPath, node);
   const built = buildRelease({ root: process.cwd(), releases: join(process.cwd(), 'dist') });
   cpSync(built.folder, release, { recursive: true });
   writeFileSync(join(release, 'commit'), `${COMMIT}\n`);
 
-  const tls = join(machine, 'run/picl-idp/tls');
+  const tls = join(hostRoot, 'run/picl-idp/tls');
   mkdirSync(tls, { recursive: true });
   for (const [program = '', ...parameters] of commandsOf('certificate'))
     execFileSync(program, parameters, { env: {}, stdio: 'pipe' });
-  authority = join(tls, 'certificate.pem');
+  caFile = join(tls, 'certificate.pem');
   expect(statSync(join(tls, 'private-key.pem')).mode & 0o777).toBe(0o640);
   await fillSettings(tls);
-}, SLOW_MS_MAX);
+}, TEST_TIMEOUT_MS);
 afterAll(async () => {
   for (const child of children) child.kill('SIGKILL');
-  rmSync(machine, { recursive: true, force: true });
+  rmSync(hostRoot, { recursive: true, force: true });
 });
 
 async function fillSettings(tls: string): Promise<void> {
-  const data = await openDataFolder(join(machine, 'data'));
+  const data = await openDataFolder(join(hostRoot, 'data'));
   data.release();
   const ports = await findPorts({
     webhead: 0,
@@ -117,7 +121,7 @@ async function fillSettings(tls: string): Promise<void> {
       WEBHEAD_DBWRITER_SECRET: data.secrets.webheadToDbwriter,
       WEBHEAD_KEYSIGNER_URL: keysigner,
       WEBHEAD_KEYSIGNER_SECRET: data.secrets.webheadToKeysigner,
-      WEBHEAD_AUTHORITY_FILE: authority,
+      WEBHEAD_AUTHORITY_FILE: caFile,
       WEBHEAD_CALLS_MAX: '64',
       WEBHEAD_CALL_MS_MAX: '25000',
       WEBHEAD_VERIFIER_VERSION: '2',
@@ -139,7 +143,7 @@ async function fillSettings(tls: string): Promise<void> {
       TOKENSERVER_SQLITE_FILE: data.sqliteFile,
       TOKENSERVER_DBWRITER_URL: dbwriter,
       TOKENSERVER_DBWRITER_SECRET: data.secrets.tokenserverToDbwriter,
-      TOKENSERVER_AUTHORITY_FILE: authority,
+      TOKENSERVER_AUTHORITY_FILE: caFile,
       TOKENSERVER_CALLS_MAX: '64',
       TOKENSERVER_CALL_MS_MAX: '25000',
       TOKENSERVER_SIGNING_SECRET: data.secrets.tokenSigning,
@@ -202,7 +206,7 @@ async function fillSettings(tls: string): Promise<void> {
       BOX_MAIL_PORT: String(ports.boxMail),
       BOX_TOKEN_PORT: String(ports.boxTokens),
       BOX_STORAGE_PORT: '0',
-      BOX_DATA_FOLDER: join(machine, 'box'),
+      BOX_DATA_FOLDER: join(hostRoot, 'box'),
       BOX_PRODUCTION: 'false',
       BOX_MAIL_SENDER: 'no-reply@localhost.localdomain',
       BOX_PROCESSES: '1',
@@ -214,7 +218,7 @@ async function fillSettings(tls: string): Promise<void> {
 function startRole(role: string): ChildProcess {
   const [[program = '', ...parameters] = []] = commandsOf(role);
   const child = spawn(program, parameters, {
-    cwd: machine,
+    cwd: hostRoot,
     env: { ...settings[role] },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
@@ -222,14 +226,14 @@ function startRole(role: string): ChildProcess {
   return child;
 }
 
-interface Answer {
+interface HttpResult {
   readonly status: number;
   readonly body: string;
 }
 
-function ask(url: string): Promise<Answer> {
+function httpGet(url: string): Promise<HttpResult> {
   return new Promise((resolve, reject) => {
-    const answered = (response: import('node:http').IncomingMessage) => {
+    const onResponse = (response: import('node:http').IncomingMessage) => {
       let body = '';
       response.setEncoding('utf8').on('data', (text: string) => {
         body += text;
@@ -237,20 +241,20 @@ function ask(url: string): Promise<Answer> {
       response.on('end', () => resolve({ status: response.statusCode ?? 0, body }));
     };
     const request = url.startsWith('https:')
-      ? getSecure(url, { agent: false, ca: readFileSync(authority) }, answered)
-      : getPlain(url, { agent: false }, answered);
+      ? getSecure(url, { agent: false, ca: readFileSync(caFile) }, onResponse)
+      : getPlain(url, { agent: false }, onResponse);
     request.on('error', reject);
   });
 }
 
-async function askUntilServing(role: string, child: ChildProcess): Promise<Answer> {
-  let said = '';
-  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (bytes) => (said += bytes));
-  const deadline = Date.now() + ANSWER_MS_MAX;
+async function waitUntilServing(role: string, child: ChildProcess): Promise<HttpResult> {
+  let output = '';
+  for (const stream of [child.stdout, child.stderr]) stream?.on('data', (bytes) => (output += bytes));
+  const deadline = Date.now() + STARTUP_TIMEOUT_MS;
   for (;;) {
-    const answer = await ask(`${urls[role]}/__lbheartbeat__`).catch(() => undefined);
+    const answer = await httpGet(`${urls[role]}/__lbheartbeat__`).catch(() => undefined);
     if (answer !== undefined) return answer;
-    if (child.exitCode !== null || Date.now() > deadline) throw new Error(`${role} does not serve:\n${said}`);
+    if (child.exitCode !== null || Date.now() > deadline) throw new Error(`${role} does not serve:\n${output}`);
     await wait(50);
   }
 }
@@ -268,37 +272,37 @@ test.each(['keysigner', 'dbwriter', 'webhead', 'tokenserver', 'mail-sink', 'box'
   '%s starts and serves its heartbeat and version',
   async (role) => {
     const child = startRole(role);
-    expect(await askUntilServing(role, child)).toEqual({ status: 200, body: '{}' });
-    expect(await ask(`${urls[role]}/__version__`)).toEqual({ status: 200, body: versionText(COMMIT) });
+    expect(await waitUntilServing(role, child)).toEqual({ status: 200, body: '{}' });
+    expect(await httpGet(`${urls[role]}/__version__`)).toEqual({ status: 200, body: versionText(COMMIT) });
   },
-  SLOW_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test('the webhead starts its password hasher and reaches the keysigner and store, with TLS enabled', async () => {
   const [keysigner, dbwriter, webhead] = children;
   expect(dbwriter?.exitCode ?? keysigner?.exitCode).toBeNull();
-  const programs = (await processesBelow(webhead?.pid ?? 0)).map(({ command }) => command);
+  const programs = (await descendantProcesses(webhead?.pid ?? 0)).map(({ command }) => command);
   expect(programs.some((command) => command.endsWith(`${release}/stretcher.js`))).toBe(true);
   for (const role of ['keysigner', 'dbwriter', 'webhead', 'tokenserver'])
-    expect((await ask(`${urls[role]}/__heartbeat__`)).status).toBe(200);
+    expect((await httpGet(`${urls[role]}/__heartbeat__`)).status).toBe(200);
 });
 
 test(
   'every role exits with code 0 on SIGTERM',
   async () => {
-    const ends = children.map((child) => new Promise((resolve) => child.once('exit', resolve)));
+    const exits = children.map((child) => new Promise((resolve) => child.once('exit', resolve)));
     for (const child of children) child.kill('SIGTERM');
-    expect(await Promise.all(ends)).toEqual([0, 0, 0, 0, 0, 0]);
+    expect(await Promise.all(exits)).toEqual([0, 0, 0, 0, 0, 0]);
   },
-  SLOW_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
   'a release without a commit file reports its commit as unknown',
   async () => {
     rmSync(join(release, 'commit'));
-    await askUntilServing('mail-sink', startRole('mail-sink'));
-    expect((await ask(`${urls['mail-sink']}/__version__`)).body).toBe(versionText('unknown'));
+    await waitUntilServing('mail-sink', startRole('mail-sink'));
+    expect((await httpGet(`${urls['mail-sink']}/__version__`)).body).toBe(versionText('unknown'));
   },
-  SLOW_MS_MAX,
+  TEST_TIMEOUT_MS,
 );

@@ -8,23 +8,23 @@ import { expect, test } from '@jest/globals';
 import { hashReleaseInputs } from '../../tools/release-inputs.ts';
 
 const run = promisify(execFile);
-const SLOW_MS_MAX = 180_000;
+const TEST_TIMEOUT_MS = 180_000;
 const release = (...parameters: string[]) =>
   run(process.execPath, ['--disable-warning=ExperimentalWarning', 'tools/release-command.ts', ...parameters]);
 
 test(
   'builds the release into dist/ and prints its folder, id, hash and size as text or JSON',
   async () => {
-    const told = JSON.parse((await release('--json')).stdout);
+    const result = JSON.parse((await release('--json')).stdout);
     const contentHash = hashReleaseInputs(process.cwd());
     const id = contentHash.slice(0, 12);
     const folder = join(process.cwd(), 'dist', `release-${id}`);
-    expect(told).toEqual({ folder, id, contentHash, bytes: expect.any(Number) });
-    expect(told.bytes).toBeGreaterThan(readFileSync(join(folder, 'webhead.js')).length);
+    expect(result).toEqual({ folder, id, contentHash, bytes: expect.any(Number) });
+    expect(result.bytes).toBeGreaterThan(readFileSync(join(folder, 'webhead.js')).length);
     const { stdout } = await release();
-    expect(stdout).toBe(`dist/release-${id}\nid ${id}\nhash ${contentHash}\n${(told.bytes / 1e6).toFixed(1)} MB\n`);
+    expect(stdout).toBe(`dist/release-${id}\nid ${id}\nhash ${contentHash}\n${(result.bytes / 1e6).toFixed(1)} MB\n`);
   },
-  SLOW_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test.each([

@@ -22,9 +22,9 @@ const roleUnit = (role: string) => `picl-idp-${role}.service`;
 const first = (unit: string, setting: string) => readUnit(unit).get(setting)?.[0];
 
 /** A fake root file system with empty files for the programs that the units run. */
-let machine: string;
+let hostRoot: string;
 beforeAll(() => {
-  machine = mkdtempSync(join(tmpdir(), 'picl-idp-units-'));
+  hostRoot = mkdtempSync(join(tmpdir(), 'picl-idp-units-'));
   for (const program of [
     'opt/picl-idp/node/bin/node',
     'usr/bin/openssl',
@@ -34,19 +34,19 @@ beforeAll(() => {
     'usr/bin/java',
     'bin/sh',
   ]) {
-    mkdirSync(dirname(join(machine, program)), { recursive: true });
-    writeFileSync(join(machine, program), '', { mode: 0o755 });
+    mkdirSync(dirname(join(hostRoot, program)), { recursive: true });
+    writeFileSync(join(hostRoot, program), '', { mode: 0o755 });
   }
   const system = '/usr/lib/systemd/system';
-  mkdirSync(join(machine, system), { recursive: true });
+  mkdirSync(join(hostRoot, system), { recursive: true });
   for (const name of readdirSync(system).filter((unit) => /\.(target|slice)$/.test(unit)))
-    writeFileSync(join(machine, system, name), readFileSync(join(system, name)));
-  cpSync(UNITS_FOLDER, join(machine, 'etc/systemd/system'), { recursive: true });
+    writeFileSync(join(hostRoot, system, name), readFileSync(join(system, name)));
+  cpSync(UNITS_FOLDER, join(hostRoot, 'etc/systemd/system'), { recursive: true });
 });
-afterAll(() => rmSync(machine, { recursive: true }));
+afterAll(() => rmSync(hostRoot, { recursive: true }));
 
 const verify = (...units: readonly string[]) =>
-  run('systemd-analyze', ['verify', '--man=no', `--root=${machine}`, ...units]);
+  run('systemd-analyze', ['verify', '--man=no', `--root=${hostRoot}`, ...units]);
 const score = (file: string) =>
   run('systemd-analyze', ['security', '--no-pager', '--offline=true', `--threshold=${EXPOSURE_MAX}`, file]);
 
@@ -64,12 +64,12 @@ test.each([
 ])('systemd-analyze verify reports a unit %s', async (_what, right, wrong, message) => {
   const text = readFileSync(join(UNITS_FOLDER, 'picl-idp-certificate.service'), 'utf8');
   expect(text).toContain(right);
-  writeFileSync(join(machine, 'etc/systemd/system/picl-idp-wrong.service'), text.replace(right, wrong));
-  const said = await verify('picl-idp-wrong.service').then(
+  writeFileSync(join(hostRoot, 'etc/systemd/system/picl-idp-wrong.service'), text.replace(right, wrong));
+  const output = await verify('picl-idp-wrong.service').then(
     ({ stderr }) => stderr,
     ({ stderr }) => stderr,
   );
-  expect(said).toContain(message);
+  expect(output).toContain(message);
 });
 
 test.each(serviceNames())('%s has an exposure score of at most 3.0', async (name) => {
@@ -78,7 +78,7 @@ test.each(serviceNames())('%s has an exposure score of at most 3.0', async (name
 });
 
 test('an unhardened unit fails the exposure check', async () => {
-  const soft = join(machine, 'picl-idp-soft.service');
+  const soft = join(hostRoot, 'picl-idp-soft.service');
   const text = readFileSync(join(UNITS_FOLDER, roleUnit('webhead')), 'utf8');
   const hardening = /^(Capability|Protect|Private|Restrict[ANRS]|SystemCall|NoNew)\w+=.*\n/gm;
   writeFileSync(soft, text.replaceAll(hardening, ''));
@@ -214,9 +214,9 @@ test('sysusers.conf creates exactly the users and groups that the units use', as
     ['User', 'Group', 'SupplementaryGroups'].flatMap((setting) => readUnit(name).get(setting) ?? []),
   );
   expect(declared.map(([, user]) => user).toSorted()).toEqual([...new Set(named)].toSorted());
-  const installed = join(machine, 'usr/lib/sysusers.d');
+  const installed = join(hostRoot, 'usr/lib/sysusers.d');
   mkdirSync(installed, { recursive: true });
   cpSync(join(UNITS_FOLDER, 'picl-idp.sysusers.conf'), join(installed, 'picl-idp.conf'));
-  const made = await run('systemd-sysusers', ['--dry-run', `--root=${machine}`, 'picl-idp.conf']);
+  const made = await run('systemd-sysusers', ['--dry-run', `--root=${hostRoot}`, 'picl-idp.conf']);
   for (const user of named) expect(made.stdout + made.stderr).toContain(`Creating user '${user}'`);
 });

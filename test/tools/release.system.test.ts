@@ -22,7 +22,7 @@ import { buildRelease, type Release } from '../../tools/release.ts';
 import { hashReleaseInputs } from '../../tools/release-inputs.ts';
 
 const run = promisify(execFile);
-const SLOW_MS_MAX = 180_000;
+const TEST_TIMEOUT_MS = 180_000;
 /** Lists a release's files with their hashes. */
 const filesBelow = (folder = '') =>
   readdirSync(folder, { withFileTypes: true, recursive: true })
@@ -48,11 +48,11 @@ beforeAll(() => {
   });
   // An unrelated tsconfig.json must not affect the build.
   writeFileSync(join(roots[1] ?? '', 'tsconfig.json'), '{ "compilerOptions": { "target": "es5" } }');
-  leaveHalf(roots[0] ?? '');
+  createBuildLeftovers(roots[0] ?? '');
   git(roots[1] ?? '', 'init', '--quiet');
   git(roots[1] ?? '', 'commit', '--quiet', '--allow-empty', '--message', 'nothing');
   built = roots.map(build);
-}, SLOW_MS_MAX);
+}, TEST_TIMEOUT_MS);
 afterAll(() => rmSync(folder, { recursive: true }));
 
 const build = (root = '') => buildRelease({ root, releases: join(root, 'dist') });
@@ -63,7 +63,7 @@ const git = (root: string, ...parameters: string[]) =>
   }).trim();
 
 /** Creates an incomplete release, a stale build directory, and a recent one that could belong to a running build. */
-function leaveHalf(root: string): void {
+function createBuildLeftovers(root: string): void {
   const half = join(root, 'dist', `release-${hashReleaseInputs(root).slice(0, 12)}`);
   mkdirSync(half, { recursive: true });
   for (const file of ['keysigner.js', 'left-over.js']) writeFileSync(join(half, file), '');
@@ -115,7 +115,7 @@ test('the hash needs no build and changes only with the release inputs', () => {
     writeFileSync(join(root, file), text);
     return found;
   };
-  const shaping = [
+  const relevantEdits = [
     edited('app/platform/log.ts', (text) => `${text}\n`),
     edited('app/units/picl-idp-webhead.service', (text) => `${text}\n`),
     edited('tools/release-bundle.ts', (text) => `${text}\n`),
@@ -123,14 +123,14 @@ test('the hash needs no build and changes only with the release inputs', () => {
     edited('package.json', (text) => text.replaceAll(/("node-linux-\w+": )"[\d.]+"/g, '$1"24.0.0"')),
     edited('package-lock.json', (text) => text.replace(/("node_modules\/fastify": \{\s+"version": )"/, '$1"9')),
   ];
-  expect(new Set([original, ...shaping]).size).toBe(7);
-  const developers = [
+  expect(new Set([original, ...relevantEdits]).size).toBe(7);
+  const devOnlyEdits = [
     edited('package.json', (text) => text.replace(/("typescript": )"/, '$1"9')),
     edited('package.json', (text) => text.replace(/("test": )"/, '$1"true && ')),
     edited('package-lock.json', (text) => text.replace(/("node_modules\/typescript": \{\s+"version": )"/, '$1"9')),
     edited('tools/start.ts', (text) => `${text}\n`),
   ];
-  expect(new Set([original, ...developers]).size).toBe(1);
+  expect(new Set([original, ...devOnlyEdits]).size).toBe(1);
   expect(existsSync(join(root, 'dist'))).toBe(false);
 });
 
@@ -162,7 +162,7 @@ test(
     const { stdout } = await run(process.execPath, [join(built, 'picl-idp.js'), '--help']);
     expect(stdout).toContain('picl-idp');
   },
-  SLOW_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test(
@@ -174,12 +174,14 @@ test(
     rmSync(join(root, 'dist'), { recursive: true });
     const program = `import { buildRelease } from '${join(root, 'tools/release.ts')}';
       console.log(JSON.stringify(buildRelease({ root: '${root}', releases: '${join(root, 'dist')}' })));`;
-    const told = await Promise.all([1, 2].map(() => run(process.execPath, ['--input-type=module', '--eval', program])));
-    for (const { stdout } of told) expect(JSON.parse(stdout)).toEqual(alone);
+    const results = await Promise.all(
+      [1, 2].map(() => run(process.execPath, ['--input-type=module', '--eval', program])),
+    );
+    for (const { stdout } of results) expect(JSON.parse(stdout)).toEqual(alone);
     expect(readdirSync(join(root, 'dist'))).toEqual([`release-${alone.id}`]);
     expect(contentOf(alone.folder)).toEqual(content);
   },
-  SLOW_MS_MAX,
+  TEST_TIMEOUT_MS,
 );
 
 test('reuses an existing release and keeps only the newest ones', () => {

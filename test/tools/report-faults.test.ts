@@ -2,7 +2,7 @@
 
 import { afterEach, expect, jest, test } from '@jest/globals';
 import { NotBaked } from '../../lib/machine/not-baked.ts';
-import { reportFaults } from '../../tools/report-faults.ts';
+import { reportConfigErrors } from '../../tools/report-faults.ts';
 
 afterEach(() => {
   jest.restoreAllMocks();
@@ -11,7 +11,7 @@ afterEach(() => {
 
 test('reports outdated recorded images line by line, with the fix', async () => {
   const write = jest.spyOn(process.stderr, 'write').mockReturnValue(true);
-  await reportFaults(() => {
+  await reportConfigErrors(() => {
     throw new NotBaked(['prod webhead, release 773a41798a71: WEBHEAD_COLOUR is not supported by the release']);
   });
   expect(write.mock.calls.map(([text]) => text)).toEqual([
@@ -27,7 +27,7 @@ test('reports outdated recorded images line by line, with the fix', async () => 
 
 test('rethrows an unexpected error', () =>
   expect(
-    reportFaults(() => {
+    reportConfigErrors(() => {
       throw new TypeError('ours');
     }),
   ).rejects.toThrow('ours'));

@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from '@jest/globals';
 import { stacksOf } from '../../operator/assembly.ts';
-import { writtenDocuments } from '../../tools/topology/documents.ts';
+import { generateDocuments } from '../../tools/topology/documents.ts';
 import { matrixRows } from '../../tools/topology/flow-matrix-page.ts';
 import { projectStacks, sharedStacks, sharedTopology } from './support/assembly.ts';
 import { resourceIn, withChangedStack } from './support/changed.ts';
@@ -106,11 +106,11 @@ describe('the flow matrix', () => {
 });
 
 describe('the generated documents', () => {
-  let documents: ReturnType<typeof writtenDocuments> | undefined;
-  const fixtureDocuments = () => (documents ??= writtenDocuments(stacks));
+  let documents: ReturnType<typeof generateDocuments> | undefined;
+  const fixtureDocuments = () => (documents ??= generateDocuments(stacks));
 
   test('match regions/: npm run docs updates them', async () => {
-    const written = await writtenDocuments(projectStacks());
+    const written = await generateDocuments(projectStacks());
     for (const [file, text] of Object.entries(written)) {
       expect(`${file}\n${existsSync(file) ? readFileSync(file, 'utf8') : ''}`).toBe(`${file}\n${text}`);
     }
@@ -119,14 +119,14 @@ describe('the generated documents', () => {
   test('are deterministic', async () => {
     const written = await fixtureDocuments();
     expect(Object.keys(written).sort()).toEqual(FILES);
-    expect(await writtenDocuments(stacks)).toEqual(written);
+    expect(await generateDocuments(stacks)).toEqual(written);
   });
 
   test('can be generated for a single environment, with a diagram only if it has two regions', async () => {
-    const box = await writtenDocuments(stacksOf(stacks, 'dev'));
+    const box = await generateDocuments(stacksOf(stacks, 'dev'));
     expect(Object.keys(box).sort()).toEqual(FILES.filter((file) => file !== 'docs/topology.svg'));
     expect(box['docs/flow-matrix.md']?.match(/^## .*/gm)).toEqual(['## dev']);
-    const regions = await writtenDocuments(stacksOf(stacks, 'loadtest'));
+    const regions = await generateDocuments(stacksOf(stacks, 'loadtest'));
     expect(regions['docs/topology.svg']).toContain('The topology of loadtest');
     expect(regions['docs/flow-matrix.md']?.match(/^## .*/gm)).toEqual(['## loadtest at a glance', '## loadtest']);
   });

@@ -3,10 +3,10 @@
 import { describe, expect, test } from '@jest/globals';
 import { ENDPOINTS, type EndpointRow } from '../../lib/network/endpoints.ts';
 import { keyOf, resourcesOf, stacksOf } from '../../operator/assembly.ts';
-import { carries } from '../../tools/topology/flows.ts';
-import { type Machines, roleOfProfile } from '../../tools/topology/machines.ts';
+import { allowsPort } from '../../tools/topology/flows.ts';
+import { type Instances, roleOfProfile } from '../../tools/topology/machines.ts';
 import type { Topology } from '../../tools/topology/model.ts';
-import { type Endpoint, reachOf } from '../../tools/topology/network.ts';
+import { type Endpoint, internetAccessOf } from '../../tools/topology/network.ts';
 import { sharedStacks, sharedTopology } from './support/assembly.ts';
 import { roleOf, servicesCalled } from './support/calls.ts';
 import { resourceIn, withChangedStack } from './support/changed.ts';
@@ -16,7 +16,7 @@ const HTTPS_PORT = 443;
 const topologies = ENVIRONMENTS.map(sharedTopology);
 
 interface Call {
-  readonly machines: Machines;
+  readonly machines: Instances;
   readonly service: string;
   /** The service's endpoint in the instances' VPC, if any. */
   readonly endpoint: Endpoint | undefined;
@@ -32,27 +32,27 @@ const callsOf = (topology: Topology): readonly Call[] =>
       ),
     })),
   );
-const words = ({ machines, service }: Call) => `${machines.role} calls ${service}`;
+const describeCall = ({ machines, service }: Call) => `${machines.role} calls ${service}`;
 const unique = (all: readonly string[]) => [...new Set(all)].sort();
 
 /** Lists calls from isolated subnets that have no usable VPC endpoint. */
-const withoutWay = (topology: Topology) =>
+const unroutableCalls = (topology: Topology) =>
   unique(
     callsOf(topology)
       .filter(({ machines, endpoint }) => {
-        const isClosed = machines.subnets.some((subnet) => reachOf(subnet) === 'none');
+        const isClosed = machines.subnets.some((subnet) => internetAccessOf(subnet) === 'none');
         const isRouted =
           endpoint?.kind !== 'Gateway' || machines.subnets.every((one) => endpoint.subnets.includes(one));
         return isClosed && (endpoint === undefined || !isRouted);
       })
-      .map(words),
+      .map(describeCall),
   );
 
 /**
  * Lists calls that security groups block. An interface endpoint overrides the service's DNS name for the whole VPC, so
  * every caller needs access to it.
  */
-const shutOut = (topology: Topology) =>
+const blockedCalls = (topology: Topology) =>
   unique(
     callsOf(topology)
       .filter(({ machines, endpoint }) => {
@@ -61,22 +61,22 @@ const shutOut = (topology: Topology) =>
           ({ from, to, ...flow }) =>
             typeof from === 'object' &&
             typeof to === 'object' &&
-            carries({ from, to, ...flow }, HTTPS_PORT) &&
-            from.bearers.some((bearer) => keyOf(bearer) === machines.key) &&
-            to.bearers.some((bearer) => keyOf(bearer) === keyOf(endpoint)),
+            allowsPort({ from, to, ...flow }, HTTPS_PORT) &&
+            from.bearers.some((member) => keyOf(member) === machines.key) &&
+            to.bearers.some((member) => keyOf(member) === keyOf(endpoint)),
         );
       })
-      .map(words),
+      .map(describeCall),
   );
 
-const withoutRow = (topology: Topology, rows: readonly EndpointRow[]) =>
+const unlistedCalls = (topology: Topology, rows: readonly EndpointRow[]) =>
   unique(
     callsOf(topology)
       .filter(({ machines, service, endpoint }) => {
         const row = rows.find((one) => one.service === service);
         return endpoint !== undefined && !row?.roles.some((role) => role === machines.role);
       })
-      .map(words),
+      .map(describeCall),
   );
 
 const unusedRows = (all: readonly Topology[], rows: readonly EndpointRow[]) => {
@@ -84,14 +84,14 @@ const unusedRows = (all: readonly Topology[], rows: readonly EndpointRow[]) => {
     all
       .flatMap(callsOf)
       .filter(({ endpoint }) => endpoint !== undefined)
-      .map(words),
+      .map(describeCall),
   );
   return rows
     .flatMap(({ service, roles }) => roles.map((role) => `${role} calls ${service}`))
     .filter((one) => !called.has(one));
 };
 
-const forNobody = (topology: Topology) => {
+const unusedEndpoints = (topology: Topology) => {
   const used = new Set(callsOf(topology).map(({ endpoint }) => endpoint));
   return topology.networks.endpoints.filter((one) => !used.has(one)).map(keyOf);
 };
@@ -100,14 +100,14 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
   const topology = sharedTopology(environment);
 
   test('every service called from an isolated subnet has a VPC endpoint', () =>
-    expect(withoutWay(topology)).toEqual([]));
+    expect(unroutableCalls(topology)).toEqual([]));
 
-  test('security groups let every caller reach the VPC endpoint', () => expect(shutOut(topology)).toEqual([]));
+  test('security groups let every caller reach the VPC endpoint', () => expect(blockedCalls(topology)).toEqual([]));
 
   test('every call through an endpoint is listed in ENDPOINTS', () =>
-    expect(withoutRow(topology, ENDPOINTS)).toEqual([]));
+    expect(unlistedCalls(topology, ENDPOINTS)).toEqual([]));
 
-  test('no VPC endpoint is unused', () => expect(forNobody(topology)).toEqual([]));
+  test('no VPC endpoint is unused', () => expect(unusedEndpoints(topology)).toEqual([]));
 });
 
 test('ENDPOINTS lists no role that does not call the service', () =>
@@ -116,12 +116,12 @@ test('ENDPOINTS lists no role that does not call the service', () =>
 test('Image Builder instances can reach the VPC endpoints that they need', () => {
   const loadtest = sharedTopology('loadtest');
   const baking = resourcesOf(loadtest.stacks, 'AWS::ImageBuilder::InfrastructureConfiguration');
-  const shut = baking.flatMap((place) => {
+  const blocked = baking.flatMap((place) => {
     const profile = loadtest.values.target(place.resource.Properties?.['InstanceProfileName'], place.stack);
     const iamRole = profile === undefined ? undefined : roleOfProfile(profile, loadtest.values);
     const role = loadtest.roles.find(({ key }) => iamRole !== undefined && key === keyOf(iamRole));
     if (role === undefined) throw new RangeError(`${keyOf(place)} has no IAM role in these stacks`);
-    const group = loadtest.groups.find(({ bearers }) => bearers.some((bearer) => keyOf(bearer) === keyOf(place)));
+    const group = loadtest.groups.find(({ bearers }) => bearers.some((member) => keyOf(member) === keyOf(place)));
     const network = group?.subnets[0]?.network;
     return loadtest.networks.endpoints
       .filter(
@@ -133,13 +133,13 @@ test('Image Builder instances can reach the VPC endpoints that they need', () =>
             ({ from, to }) =>
               from === group &&
               typeof to === 'object' &&
-              to.bearers.some((bearer) => keyOf(bearer) === keyOf(endpoint)),
+              to.bearers.some((member) => keyOf(member) === keyOf(endpoint)),
           ),
       )
       .map(({ service }) => `${place.id} calls ${service}`);
   });
   expect(baking.length).toBeGreaterThan(0);
-  expect(shut).toEqual([]);
+  expect(blocked).toEqual([]);
 });
 
 describe('the checks detect', () => {
@@ -153,29 +153,33 @@ describe('the checks detect', () => {
         'com.amazonaws.us-east-1.sts';
     });
     const closed = ['keysigner', 'log-router', 'ring-node'];
-    expect(withoutWay(bare)).toEqual(closed.map((role) => `${role} calls secretsmanager`));
-    expect(forNobody(bare)).toHaveLength(1);
+    expect(unroutableCalls(bare)).toEqual(closed.map((role) => `${role} calls secretsmanager`));
+    expect(unusedEndpoints(bare)).toHaveLength(1);
   });
 
   test('a new permission without an endpoint or an ENDPOINTS entry', () => {
-    const curious = withChangedStack(prod, SERVICES, (template) => {
+    const widened = withChangedStack(prod, SERVICES, (template) => {
       const [policy] = resourceIn(template, 'AWS::IAM::Role', 'keysigner machines').Properties['Policies'] as [
         { PolicyDocument: { Statement: { Action: string[] }[] } },
       ];
       policy.PolicyDocument.Statement[0]?.Action.push('kms:Sign', 'ssm:GetParameter');
     });
-    expect(withoutWay(curious)).toEqual(['keysigner calls kms']);
-    expect(withoutRow(curious, ENDPOINTS)).toEqual(['keysigner calls ssm']);
+    expect(unroutableCalls(widened)).toEqual(['keysigner calls kms']);
+    expect(unlistedCalls(widened, ENDPOINTS)).toEqual(['keysigner calls ssm']);
   });
 
   test('a missing security group rule from webheads to the endpoints, even with a NAT gateway', () => {
-    const shut = withChangedStack(prod, SERVICES, (template) => {
+    const blocked = withChangedStack(prod, SERVICES, (template) => {
       for (const [id, { Type: type }] of Object.entries(template.Resources)) {
         if (type === 'AWS::EC2::SecurityGroupIngress' && id.startsWith('WebheadMachinesToEndpoints'))
           delete template.Resources[id];
       }
     });
-    expect(shutOut(shut)).toEqual(['webhead calls secretsmanager', 'webhead calls ssm', 'webhead calls ssmmessages']);
+    expect(blockedCalls(blocked)).toEqual([
+      'webhead calls secretsmanager',
+      'webhead calls ssm',
+      'webhead calls ssmmessages',
+    ]);
   });
 
   test('an unused role in ENDPOINTS', () =>

@@ -3,14 +3,14 @@
 import { describe, expect, test } from '@jest/globals';
 import {
   type AssembledStack,
-  items,
-  members,
+  asArray,
+  asObject,
   resourcesOf,
   stacksOf,
   type TemplateValue,
 } from '../../operator/assembly.ts';
 import { readResourcePolicies, readRoles, type Statement } from '../../tools/topology/roles.ts';
-import { createValues } from '../../tools/topology/values.ts';
+import { createValueResolver } from '../../tools/topology/values.ts';
 import recorded from '../fixtures/regions/recorded-images.json' with { type: 'json' };
 import { OTHER_RELEASE, projectStacks, sharedStacks, sharedTopology } from './support/assembly.ts';
 import { changedStacks, type Draft, resourceIn } from './support/changed.ts';
@@ -21,8 +21,8 @@ const all = sharedStacks();
 function* textsIn(value: TemplateValue | undefined, path = ''): Generator<readonly [string, string]> {
   if (typeof value === 'string') yield [path, value];
   else if (Array.isArray(value))
-    for (const [index, one] of items(value).entries()) yield* textsIn(one, `${path}/${index}`);
-  else for (const [key, one] of Object.entries(members(value))) yield* textsIn(one, `${path}/${key}`);
+    for (const [index, one] of asArray(value).entries()) yield* textsIn(one, `${path}/${index}`);
+  else for (const [key, one] of Object.entries(asObject(value))) yield* textsIn(one, `${path}/${key}`);
 }
 
 const texts = (stacks: readonly AssembledStack[], wanted: RegExp) =>
@@ -36,7 +36,7 @@ const texts = (stacks: readonly AssembledStack[], wanted: RegExp) =>
  * Finds floating references such as `latest`. A launch template's `LatestVersionNumber` is allowed, because only a
  * deploy changes it.
  */
-const moving = (stacks: readonly AssembledStack[]) =>
+const floatingReferences = (stacks: readonly AssembledStack[]) =>
   texts(stacks, /latest|\$LATEST|\$Default/i).filter((path) => !path.endsWith('/Version/Fn::GetAtt/1'));
 const ofTypes = (stacks: readonly AssembledStack[], type: RegExp) =>
   resourcesOf(stacks)
@@ -55,7 +55,7 @@ const secretValues = (stacks: readonly AssembledStack[]) => [
 const isForNamedAccounts = ({ conditions }: Statement) =>
   conditions.some(({ operator, key }) => operator === 'StringEquals' && key === 'kms:CallerAccount');
 const openPolicies = (stacks: readonly AssembledStack[]) => {
-  const values = createValues(stacks);
+  const values = createValueResolver(stacks);
   const statements = [
     ...readRoles(stacks, values).map(({ key, trusted }) => ({ name: key, statements: trusted })),
     ...readResourcePolicies(stacks, values).map(({ stack, id, statements: own }) => ({
@@ -71,7 +71,7 @@ const openPolicies = (stacks: readonly AssembledStack[]) => {
   );
 };
 const openRoles = (stacks: readonly AssembledStack[]) =>
-  readRoles(stacks, createValues(stacks)).flatMap(({ key, statements }) =>
+  readRoles(stacks, createValueResolver(stacks)).flatMap(({ key, statements }) =>
     statements.filter(({ actions }) => actions.some((action) => /(^|:)\*$/.test(action))).map(() => key),
   );
 
@@ -79,7 +79,7 @@ describe.each([
   ['the fixture environments', all],
   ['regions/ (on failure, change the listed resources in lib/ or the values that they get)', projectStacks()],
 ])('in %s', (_, stacks) => {
-  test('every image, version and parameter is pinned', () => expect(moving(stacks)).toEqual([]));
+  test('every image, version and parameter is pinned', () => expect(floatingReferences(stacks)).toEqual([]));
 
   test('there are no custom resources or Lambda functions', () =>
     expect(
@@ -135,7 +135,7 @@ describe('the checks detect', () => {
 
   test('an unpinned image', () =>
     expect(
-      moving(
+      floatingReferences(
         changed('prod-us-east-1-services', (template) => {
           const launch = resourceIn(template, 'AWS::EC2::LaunchTemplate', 'prod webhead').Properties[
             'LaunchTemplateData'

@@ -22,12 +22,12 @@ const STATEFUL = [
 ];
 
 /** KMS keys for short-lived logs, which are deleted with their stack. */
-const OF_DAYS = /^FirewallLogKey/;
+const SHORT_LIVED_KEYS = /^FirewallLogKey/;
 
 const all = sharedStacks();
 const stateful = (stacks: readonly AssembledStack[]) =>
-  resourcesOf(stacks, ...STATEFUL).filter(({ id }) => !OF_DAYS.test(id));
-const names = (places: readonly StackResource[]) => places.map(({ stack, id }) => `${stack.name}/${id}`).sort();
+  resourcesOf(stacks, ...STATEFUL).filter(({ id }) => !SHORT_LIVED_KEYS.test(id));
+const names = (resources: readonly StackResource[]) => resources.map(({ stack, id }) => `${stack.name}/${id}`).sort();
 const lostWithStack = (stacks: readonly AssembledStack[]) =>
   names(stateful(stacks).filter(({ resource }) => resource.DeletionPolicy !== 'Retain'));
 const lostWhenReplaced = (stacks: readonly AssembledStack[]) =>

@@ -12,13 +12,13 @@ import { readMailSinkConfig } from '../../app/mail/sink/config.ts';
 import type { Environment } from '../../app/platform/config.ts';
 import { readTokenserverConfig } from '../../app/tokenserver/config.ts';
 import { readWebheadConfig } from '../../app/webhead/config.ts';
-import { items, keyOf, members, type Properties, resourcesOf, stacksOf } from '../../operator/assembly.ts';
-import type { Machines } from '../../tools/topology/machines.ts';
+import { asArray, asObject, keyOf, type Properties, resourcesOf, stacksOf } from '../../operator/assembly.ts';
+import type { Instances } from '../../tools/topology/machines.ts';
 import { readTopology, type Topology } from '../../tools/topology/model.ts';
 import { readUserData, scriptOf } from '../../tools/topology/user-data.ts';
 import { sharedStacks, sharedTopology } from './support/assembly.ts';
 import { roleOf } from './support/calls.ts';
-import { type Draft, resourceIn, retellMachine, withChangedStack } from './support/changed.ts';
+import { type Draft, editUserData, resourceIn, withChangedStack } from './support/changed.ts';
 import { releaseOf } from './support/release-of.ts';
 import { stacksAfter } from './support/synthesized.ts';
 
@@ -44,20 +44,20 @@ const READERS: Readonly<
 };
 
 /** Variables that the AWS SDK reads. */
-const BESIDE = ['AWS_REGION'];
+const SDK_VARIABLES = ['AWS_REGION'];
 
 /** Lists unknown settings files, unknown variables and validation errors. */
-const settingFaults = ({ machines }: Topology) =>
+const settingErrors = ({ machines }: Topology) =>
   machines.flatMap(({ key, userData: { files } }) =>
     Object.entries(files).flatMap(([file, settings]) => {
       const reader = READERS[file];
       if (reader === undefined) return [`${key}: unknown settings file ${file}`];
-      const strangers = Object.keys(settings).filter(
-        (name) => !name.startsWith(reader.prefix) && !BESIDE.includes(name),
+      const unknownNames = Object.keys(settings).filter(
+        (name) => !name.startsWith(reader.prefix) && !SDK_VARIABLES.includes(name),
       );
       return [
-        ...strangers.map((name) => `${key}: unknown variable ${name}`),
-        ...refusal(() => reader.read(deployed(settings)), key),
+        ...unknownNames.map((name) => `${key}: unknown variable ${name}`),
+        ...errorsOf(() => reader.read(deployed(settings)), key),
       ];
     }),
   );
@@ -68,7 +68,7 @@ const deployed = (settings: Readonly<Record<string, string>>) =>
     Object.entries(settings).map(([name, value]) => [name, value.replace(/<[^>]+Nat\w+PublicIp\w+>/g, '192.0.2.1')]),
   );
 
-const refusal = (read: () => unknown, key: string) => {
+const errorsOf = (read: () => unknown, key: string) => {
   try {
     read();
     return [];
@@ -78,7 +78,7 @@ const refusal = (read: () => unknown, key: string) => {
 };
 
 /** Lists the secrets that the instances' settings refer to. */
-const secretsTold = ({ userData: { files } }: Machines) =>
+const configuredSecrets = ({ userData: { files } }: Instances) =>
   Object.values(files)
     .flatMap((settings) => Object.values(settings))
     .flatMap((value) => /^secretsmanager:(.+)$/.exec(value)?.[1] ?? []);
@@ -87,10 +87,10 @@ const secretsTold = ({ userData: { files } }: Machines) =>
  * Permissions come from the template but programs from the AMI, so an older release may lack the program that reads a
  * log certificate.
  */
-const isOfAbsentProgram = (secret: string, { userData: { units } }: Machines) =>
+const isOfAbsentProgram = (secret: string, { userData: { units } }: Instances) =>
   /\/log-[a-z]+$/.test(secret) && !units.includes(`picl-idp-${secret.split('/').at(-1)}.service`);
 
-const secretsReadable = (topology: Topology, machines: Machines) =>
+const secretsReadable = (topology: Topology, machines: Instances) =>
   roleOf(topology, machines)
     .statements.filter(({ actions }) => actions.includes('secretsmanager:GetSecretValue'))
     .flatMap(({ resources }) => resources)
@@ -102,11 +102,11 @@ const regionsOfSecret = ({ stacks }: Topology, name: string) =>
     .filter(({ resource }) => resource.Properties?.['Name'] === name)
     .flatMap(({ stack, resource }) => [
       stack.region,
-      ...items(resource.Properties?.['ReplicaRegions']).map((one) => String(members(one)['Region'])),
+      ...asArray(resource.Properties?.['ReplicaRegions']).map((one) => String(asObject(one)['Region'])),
     ]);
 
 /** Lists groups whose health check would replace instances when only a dependency is down. */
-const replacedFor = ({ machines, targetGroups }: Topology) =>
+const deepHealthChecks = ({ machines, targetGroups }: Topology) =>
   machines
     .filter(({ healthCheckType }) => healthCheckType !== 'EC2')
     .flatMap((machine) =>
@@ -119,39 +119,41 @@ const replacedFor = ({ machines, targetGroups }: Topology) =>
 const alarmActions = ({ stacks, values }: Topology) =>
   resourcesOf(stacks, 'AWS::CloudWatch::Alarm', 'AWS::CloudWatch::CompositeAlarm').flatMap(({ stack, resource }) =>
     ['AlarmActions', 'OKActions', 'InsufficientDataActions'].flatMap((name) =>
-      items(resource.Properties?.[name]).map(
+      asArray(resource.Properties?.[name]).map(
         (action) => values.target(action, stack)?.resource.Type ?? values.text(action, stack),
       ),
     ),
   );
 
-const disksOf = ({ launchData }: Machines) =>
-  items(launchData['BlockDeviceMappings']).map((mapping) => members(members(mapping)['Ebs']));
+const disksOf = ({ launchData }: Instances) =>
+  asArray(launchData['BlockDeviceMappings']).map((mapping) => asObject(asObject(mapping)['Ebs']));
 
 /** Lists instances and volumes without the environment tag, which `doctor` would count as outside the environment. */
-const strangersTo = (environment: string, { machines }: Topology) =>
+const untaggedResources = (environment: string, { machines }: Topology) =>
   machines.flatMap(({ key, launchData }) =>
     ['instance', 'volume'].flatMap((type) => {
-      const specification = items(launchData['TagSpecifications'])
-        .map(members)
+      const specification = asArray(launchData['TagSpecifications'])
+        .map(asObject)
         .find((one) => one['ResourceType'] === type);
-      const tags = items(specification?.['Tags']).map(members);
-      const borne = tags.some(({ Key: tag, Value: value }) => tag === 'picl-idp:environment' && value === environment);
-      return borne ? [] : [`${key}: ${type}`];
+      const tags = asArray(specification?.['Tags']).map(asObject);
+      const isTagged = tags.some(
+        ({ Key: tag, Value: value }) => tag === 'picl-idp:environment' && value === environment,
+      );
+      return isTagged ? [] : [`${key}: ${type}`];
     }),
   );
 
-const metadataOf = ({ launchData }: Machines): Properties => members(launchData['MetadataOptions']);
+const metadataOf = ({ launchData }: Instances): Properties => asObject(launchData['MetadataOptions']);
 
 describe.each(ENVIRONMENTS)('in %s', (environment) => {
   const topology = sharedTopology(environment);
   const { machines, stacks } = topology;
 
-  test("every instance's settings are valid for its role", () => expect(settingFaults(topology)).toEqual([]));
+  test("every instance's settings are valid for its role", () => expect(settingErrors(topology)).toEqual([]));
 
   test('every instance starts its role and logging units, if its release has them', () => {
     const agents = environment === 'dev' ? [] : ['picl-idp-log-agent.service'];
-    const wanted = ({ role, imageId }: Machines) => {
+    const wanted = ({ role, imageId }: Instances) => {
       const all = [...agents, 'picl-idp-log-cleaner.service', `picl-idp-${role}.service`];
       return all.filter((unit) => releaseOf({ imageId }).units.includes(unit));
     };
@@ -177,7 +179,7 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
     for (const machine of machines.filter(({ role }) => role !== 'generator')) {
       const isSeeded = environment === 'loadtest' && machine.role === 'dbwriter';
       const forSeeding = isSeeded ? ['picl-idp/loadtest/loadtest-key/private'] : [];
-      expect([...secretsTold(machine), ...forSeeding].sort()).toEqual(
+      expect([...configuredSecrets(machine), ...forSeeding].sort()).toEqual(
         [...new Set(secretsReadable(topology, machine))].sort(),
       );
     }
@@ -185,13 +187,13 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
 
   test("every configured secret exists in the instance's region", () => {
     const missing = machines.flatMap((machine) =>
-      secretsTold(machine).filter((name) => !regionsOfSecret(topology, name).includes(machine.stack.region)),
+      configuredSecrets(machine).filter((name) => !regionsOfSecret(topology, name).includes(machine.stack.region)),
     );
     expect(missing).toEqual([]);
   });
 
   test('health checks ignore dependencies, so a database outage replaces no instance', () =>
-    expect(replacedFor(topology)).toEqual([]));
+    expect(deepHealthChecks(topology)).toEqual([]));
 
   test('alarms only send notifications', () =>
     // dev has no alarm actions.
@@ -219,7 +221,7 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
   });
 
   test('every instance and root volume has the environment tag', () =>
-    expect(strangersTo(environment, topology)).toEqual([]));
+    expect(untaggedResources(environment, topology)).toEqual([]));
 
   test('no instance has a key pair', () => {
     expect(machines.length).toBeGreaterThan(0);
@@ -235,12 +237,12 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
 
   test('every group has an update policy, except the manually started Cassandra nodes and load generators', () => {
     const left = machines.filter(({ resource }) => resource.UpdatePolicy === undefined).map(({ role }) => role);
-    const raised: Readonly<Record<string, readonly string[]>> = {
+    const manuallyStarted: Readonly<Record<string, readonly string[]>> = {
       dev: [],
       loadtest: ['generator', 'ring-node'],
       prod: ['ring-node'],
     };
-    expect([...new Set(left)].sort()).toEqual(raised[environment]);
+    expect([...new Set(left)].sort()).toEqual(manuallyStarted[environment]);
     const rolled = machines.filter(({ role, resource }) => role === 'ring-node' && resource.UpdatePolicy !== undefined);
     expect(rolled.map(({ key }) => key)).toEqual([]);
   });
@@ -262,27 +264,27 @@ test('a single-instance environment passes its OAuth clients to the box', () => 
 
 describe('the checks', () => {
   const edited = (edit: (template: Draft) => void) => withChangedStack(prodStacks, SERVICES, edit);
-  const retold = (from: string, to: string) =>
-    edited((template) => retellMachine(template, 'prod keysigner', { from, to }));
+  const withUserData = (from: string, to: string) =>
+    edited((template) => editUserData(template, 'prod keysigner', { from, to }));
 
   test('detect a missing setting', () =>
-    expect(settingFaults(retold('KEYSIGNER_PORT=8443\n', '')).join()).toContain('KEYSIGNER_PORT: is missing'));
+    expect(settingErrors(withUserData('KEYSIGNER_PORT=8443\n', '')).join()).toContain('KEYSIGNER_PORT: is missing'));
 
   test('detect a misspelled setting', () =>
-    expect(settingFaults(retold('KEYSIGNER_DOMAIN', 'KEYSIGNER_DOMIAN')).join()).toContain(
+    expect(settingErrors(withUserData('KEYSIGNER_DOMAIN', 'KEYSIGNER_DOMIAN')).join()).toContain(
       'KEYSIGNER_DOMIAN: is no setting, did you mean KEYSIGNER_DOMAIN?',
     ));
 
   test('detect an unknown variable', () =>
-    expect(settingFaults(retold('KEYSIGNER_DOMAIN', 'LD_PRELOAD=/tmp/a.so\nKEYSIGNER_DOMAIN')).join()).toContain(
+    expect(settingErrors(withUserData('KEYSIGNER_DOMAIN', 'LD_PRELOAD=/tmp/a.so\nKEYSIGNER_DOMAIN')).join()).toContain(
       'unknown variable LD_PRELOAD',
     ));
 
   test('detect a secret that the role cannot read', () => {
-    const other = retold('prod/idp-key-set', 'prod/sealing-keyring');
+    const other = withUserData('prod/idp-key-set', 'prod/sealing-keyring');
     const keysigner = other.machines.find(({ key }) => key.startsWith('prod-us-east-1-services/Keysigner'));
     if (keysigner === undefined) throw new RangeError('prod has no keysigner');
-    expect(secretsReadable(other, keysigner)).not.toEqual(expect.arrayContaining(secretsTold(keysigner)));
+    expect(secretsReadable(other, keysigner)).not.toEqual(expect.arrayContaining(configuredSecrets(keysigner)));
   });
 
   test('detect a health check that depends on the database', () => {
@@ -291,7 +293,7 @@ describe('the checks', () => {
         'HealthCheckPath'
       ] = '/__heartbeat__';
     });
-    expect(replacedFor(deep)).toEqual(['webhead: /__heartbeat__']);
+    expect(deepHealthChecks(deep)).toEqual(['webhead: /__heartbeat__']);
   });
 
   test('detect an instance without the environment tag', () => {
@@ -301,7 +303,7 @@ describe('the checks', () => {
       for (const specification of specifications) specification.Tags.splice(1, 1);
     });
     const [webhead] = untagged.machines.filter(({ key, role }) => key.startsWith(`${SERVICES}/`) && role === 'webhead');
-    expect(strangersTo('prod', untagged)).toEqual([`${webhead?.key}: instance`, `${webhead?.key}: volume`]);
+    expect(untaggedResources('prod', untagged)).toEqual([`${webhead?.key}: instance`, `${webhead?.key}: volume`]);
   });
 
   test('detect an alarm that terminates instances', () => {

@@ -2,9 +2,9 @@
 
 import { describe, expect, test } from '@jest/globals';
 import { stacksOf } from '../../operator/assembly.ts';
-import { carries, endName, type Flow, INTERNET, unusedRules } from '../../tools/topology/flows.ts';
+import { allowsPort, endName, type Flow, INTERNET, unusedRules } from '../../tools/topology/flows.ts';
 import type { Topology } from '../../tools/topology/model.ts';
-import { reachOf } from '../../tools/topology/network.ts';
+import { internetAccessOf } from '../../tools/topology/network.ts';
 import { sharedStacks, sharedTopology } from './support/assembly.ts';
 import { idOf, resourceIn, withChangedStack } from './support/changed.ts';
 
@@ -20,15 +20,16 @@ const prodStacks = stacksOf(sharedStacks(), 'prod');
 const of = (environment: string) => (environment === 'prod' ? prod : sharedTopology(environment));
 const fromNames = (flows: readonly Flow[]) => [...new Set(flows.map(({ from }) => endName(from)))].sort();
 const toNames = (flows: readonly Flow[]) => [...new Set(flows.map(({ to }) => endName(to)))].sort();
-const reaching = ({ flows }: Topology, port: number, to: string) =>
-  fromNames(flows.filter((flow) => carries(flow, port) && endName(flow.to) === to));
-const leaving = ({ flows }: Topology, from: string) =>
+const sourcesOf = ({ flows }: Topology, port: number, to: string) =>
+  fromNames(flows.filter((flow) => allowsPort(flow, port) && endName(flow.to) === to));
+const destinationsOf = ({ flows }: Topology, from: string) =>
   flows.filter((flow) => endName(flow.from) === from).map((flow) => `${endName(flow.to)} ${flow.fromPort}`);
-const crossing = ({ flows }: Topology) =>
+const crossRegionFlows = ({ flows }: Topology) =>
   flows.filter(
     ({ from, to }) => typeof from === 'object' && typeof to === 'object' && from.stack.region !== to.stack.region,
   );
-const unborne = ({ groups }: Topology) => groups.filter(({ bearers }) => bearers.length === 0).map(({ name }) => name);
+const unattachedGroups = ({ groups }: Topology) =>
+  groups.filter(({ bearers }) => bearers.length === 0).map(({ name }) => name);
 const unused = ({ groups, flows }: Topology) => unusedRules(groups, flows).map(({ why, id }) => `${id}: ${why}`);
 const open = ({ groups }: Topology, port: number) =>
   groups.flatMap(({ name, rules }) =>
@@ -41,10 +42,10 @@ describe.each(TWO_REGIONS)('in %s', (environment) => {
   const topology = of(environment);
 
   test('only Cassandra nodes can reach the internode port', () =>
-    expect(reaching(topology, STORAGE_PORT, 'ring nodes')).toEqual(['ring nodes']));
+    expect(sourcesOf(topology, STORAGE_PORT, 'ring nodes')).toEqual(['ring nodes']));
 
   test("only dbwriters, token servers, webheads and the operators' load balancer can reach CQL", () =>
-    expect(reaching(topology, CQL_PORT, 'ring nodes')).toEqual([
+    expect(sourcesOf(topology, CQL_PORT, 'ring nodes')).toEqual([
       'dbwriter machines',
       'ring balancer',
       'tokenserver machines',
@@ -52,31 +53,31 @@ describe.each(TWO_REGIONS)('in %s', (environment) => {
     ]));
 
   test('only dbwriters can reach the Cassandra load balancer', () =>
-    expect(reaching(topology, CQL_PORT, 'ring balancer')).toEqual(['dbwriter machines']));
+    expect(sourcesOf(topology, CQL_PORT, 'ring balancer')).toEqual(['dbwriter machines']));
 
   test('CQL never crosses regions', () => {
-    expect(crossing(topology).length).toBeGreaterThan(0);
-    expect(crossing(topology).filter((flow) => carries(flow, CQL_PORT))).toEqual([]);
+    expect(crossRegionFlows(topology).length).toBeGreaterThan(0);
+    expect(crossRegionFlows(topology).filter((flow) => allowsPort(flow, CQL_PORT))).toEqual([]);
   });
 
   test('only webheads can reach keysigners, through the load balancer', () => {
-    expect(reaching(topology, 443, 'keysigner balancer')).toEqual(['webhead machines']);
-    expect(reaching(topology, 8443, 'keysigner machines')).toEqual(['keysigner balancer']);
+    expect(sourcesOf(topology, 443, 'keysigner balancer')).toEqual(['webhead machines']);
+    expect(sourcesOf(topology, 8443, 'keysigner machines')).toEqual(['keysigner balancer']);
   });
 
   test('keysigners can reach only VPC endpoints and log routers', () =>
-    expect([...new Set(leaving(topology, 'keysigner machines'))].sort()).toEqual([
+    expect([...new Set(destinationsOf(topology, 'keysigner machines'))].sort()).toEqual([
       'endpoints of AWS 443',
       'logs balancer 2514',
     ]));
 
   test('only token servers and webheads can reach dbwriters, through the load balancer', () => {
-    expect(reaching(topology, 443, 'dbwriter balancer')).toEqual(['tokenserver machines', 'webhead machines']);
-    expect(reaching(topology, 8443, 'dbwriter machines')).toEqual(['dbwriter balancer']);
+    expect(sourcesOf(topology, 443, 'dbwriter balancer')).toEqual(['tokenserver machines', 'webhead machines']);
+    expect(sourcesOf(topology, 8443, 'dbwriter machines')).toEqual(['dbwriter balancer']);
   });
 
   test('only log routers can reach OpenSearch', () =>
-    expect(reaching(topology, 443, 'search domain')).toEqual(['log router machines']));
+    expect(sourcesOf(topology, 443, 'search domain')).toEqual(['log router machines']));
 
   test('the internet can reach only the token server and webhead load balancers, on ports 443 and 80', () => {
     const flows = topology.flows.filter(({ from }) => from === INTERNET);
@@ -95,7 +96,9 @@ describe.each(TWO_REGIONS)('in %s', (environment) => {
   test('keysigners and Cassandra nodes have no route to the internet', () => {
     const closed = topology.groups.filter(({ name }) => /^(keysigner|ring)/.test(name));
     expect(closed.map(({ name }) => name)).toEqual(expect.arrayContaining(['keysigner machines', 'ring nodes']));
-    expect(closed.flatMap(({ subnets }) => subnets).filter((subnet) => reachOf(subnet) !== 'none')).toEqual([]);
+    expect(closed.flatMap(({ subnets }) => subnets).filter((subnet) => internetAccessOf(subnet) !== 'none')).toEqual(
+      [],
+    );
   });
 });
 
@@ -119,7 +122,9 @@ test('only Cassandra replication, logs and load test email cross regions', () =>
   const pairs = (environment: string) =>
     [
       ...new Set(
-        crossing(of(environment)).map((flow) => `${endName(flow.from)} -> ${endName(flow.to)} ${flow.fromPort}`),
+        crossRegionFlows(of(environment)).map(
+          (flow) => `${endName(flow.from)} -> ${endName(flow.to)} ${flow.fromPort}`,
+        ),
       ),
     ].sort();
   expect(pairs('prod')).toEqual([
@@ -144,7 +149,7 @@ test('the box accepts HTTP and HTTPS from the internet and has outbound HTTPS', 
 describe.each(['dev', 'loadtest', 'prod'])('in %s', (environment) => {
   const topology = of(environment);
 
-  test('every security group is attached to a resource', () => expect(unborne(topology)).toEqual([]));
+  test('every security group is attached to a resource', () => expect(unattachedGroups(topology)).toEqual([]));
 
   test('every rule has a matching peer rule and routes in both directions', () => expect(unused(topology)).toEqual([]));
 
@@ -168,7 +173,7 @@ describe('the checks detect', () => {
         Object.assign(resourceIn(template, type, 'WebheadMachinesToRing').Properties, { FromPort: 7000, ToPort: 9042 });
       }
     });
-    expect(reaching(widened, STORAGE_PORT, 'ring nodes')).toEqual(['ring nodes', 'webhead machines']);
+    expect(sourcesOf(widened, STORAGE_PORT, 'ring nodes')).toEqual(['ring nodes', 'webhead machines']);
   });
 
   test('an ingress rule without a matching egress rule', () => {
@@ -196,8 +201,8 @@ describe('the checks detect', () => {
     });
     expect(unused(cut)).toContainEqual(expect.stringContaining('replication with us-east-1'));
     expect(
-      crossing(cut).filter(
-        (flow) => carries(flow, STORAGE_PORT) && flow.rules.some(({ why }) => why.includes('us-west-2')),
+      crossRegionFlows(cut).filter(
+        (flow) => allowsPort(flow, STORAGE_PORT) && flow.rules.some(({ why }) => why.includes('us-west-2')),
       ),
     ).toEqual([expect.anything(), expect.anything()]);
   });
@@ -207,7 +212,7 @@ describe('the checks detect', () => {
       const launch = resourceIn(template, 'AWS::EC2::LaunchTemplate', 'prod keysigner');
       Object.assign(launch.Properties['LaunchTemplateData'] as object, { SecurityGroupIds: [] });
     });
-    expect(unborne(bare)).toEqual(['keysigner machines']);
+    expect(unattachedGroups(bare)).toEqual(['keysigner machines']);
   });
 
   test('the default allow-all egress of a group without rules', () => {

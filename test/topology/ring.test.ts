@@ -1,13 +1,13 @@
 /** Tests the placement of Cassandra nodes, and which quorums survive each kind of outage. */
 
 import { describe, expect, test } from '@jest/globals';
-import { items, members, stacksOf } from '../../operator/assembly.ts';
-import type { Machines } from '../../tools/topology/machines.ts';
+import { asArray, asObject, stacksOf } from '../../operator/assembly.ts';
+import type { Instances } from '../../tools/topology/machines.ts';
 import type { Topology } from '../../tools/topology/model.ts';
-import { readRing } from '../../tools/topology/ring.ts';
+import { readCassandraNodes } from '../../tools/topology/ring.ts';
 import { sharedStacks, sharedTopology } from './support/assembly.ts';
-import { resourceIn, retellMachine, withChangedStack } from './support/changed.ts';
-import { type Loss, quorumsAfter } from './support/quorums.ts';
+import { editUserData, resourceIn, withChangedStack } from './support/changed.ts';
+import { type Outage, quorumsAfter } from './support/quorums.ts';
 
 const prodStacks = stacksOf(sharedStacks(), 'prod');
 const prod = sharedTopology('prod');
@@ -18,13 +18,13 @@ const LOCAL = { localQuorum: true, serial: false };
 const CLAIMS = { localQuorum: false, serial: true };
 const NOTHING = { localQuorum: false, serial: false };
 
-const quorums = (topology: Topology, loss: Loss) => quorumsAfter(readRing(topology), topology.flows, loss);
+const quorums = (topology: Topology, loss: Outage) => quorumsAfter(readCassandraNodes(topology), topology.flows, loss);
 
 describe.each([
   ['prod', prod],
   ['loadtest', loadtest],
 ] as const)('in %s', (_, topology) => {
-  const nodes = readRing(topology);
+  const nodes = readCassandraNodes(topology);
 
   test('all nodes have the same seeds, spread over three zones of each serving region', () => {
     const [first] = nodes;
@@ -48,19 +48,19 @@ describe.each([
   });
 
   test("each node's configured address is unique and matches its network interface", () => {
-    const told = nodes.map(({ machines }) => machines.userData.files['ring-node']?.['RING_NODE_ADDRESS']);
-    expect(nodes.map(({ address }) => address)).toEqual(told);
-    expect(new Set(told).size).toBe(nodes.length);
+    const configured = nodes.map(({ machines }) => machines.userData.files['ring-node']?.['RING_NODE_ADDRESS']);
+    expect(nodes.map(({ address }) => address)).toEqual(configured);
+    expect(new Set(configured).size).toBe(nodes.length);
   });
 
   test("each instance is tagged with its node's name", () => {
     const environment = topology.stacks[0]?.environment;
     for (const { name, machines } of nodes)
-      expect(machineTag(machines, 'picl-idp:machine')).toBe(`${environment}/${name}`);
+      expect(instanceTag(machines, 'picl-idp:machine')).toBe(`${environment}/${name}`);
   });
 });
 
-describe.each<[string, Loss, Record<string, unknown>]>([
+describe.each<[string, Outage, Record<string, unknown>]>([
   ['nothing', {}, { 'us-east-1': ALL, 'us-west-2': ALL }],
   ['a zone', { zones: ['us-east-1a'] }, { 'us-east-1': ALL, 'us-west-2': ALL }],
   ['a zone of each region', { zones: ['us-east-1a', 'us-west-2c'] }, { 'us-east-1': ALL, 'us-west-2': ALL }],
@@ -89,7 +89,7 @@ describe.each<[string, Loss, Record<string, unknown>]>([
   test('the expected quorums remain', () => expect(quorums(prod, loss)).toEqual(expected));
 });
 
-describe.each<[string, Loss, Record<string, unknown>]>([
+describe.each<[string, Outage, Record<string, unknown>]>([
   ['nothing', {}, { 'us-east-1': ALL, 'us-west-2': ALL }],
   ['a zone', { zones: ['us-west-2b'] }, { 'us-east-1': ALL, 'us-west-2': ALL }],
   ['a zone of each region', { zones: ['us-east-1a', 'us-west-2c'] }, { 'us-east-1': ALL, 'us-west-2': ALL }],
@@ -109,7 +109,7 @@ describe('the checks detect', () => {
 
   test('the quorum loss when two nodes share a failed zone', () => {
     const crowded = withChangedStack(prodStacks, DATA, (template) => {
-      retellMachine(template, 'RING_NODE_NAME=ring-2"', { from: 'RACK=use1-az2', to: 'RACK=use1-az1' });
+      editUserData(template, 'RING_NODE_NAME=ring-2"', { from: 'RACK=use1-az2', to: 'RACK=use1-az1' });
       const group = resourceIn(template, 'AWS::AutoScaling::AutoScalingGroup', '"prod ring-2"');
       const other = resourceIn(template, 'AWS::AutoScaling::AutoScalingGroup', '"prod ring-1"');
       group.Properties['VPCZoneIdentifier'] = other.Properties['VPCZoneIdentifier'];
@@ -118,25 +118,25 @@ describe('the checks detect', () => {
   });
 
   test('blocked internode traffic between regions', () => {
-    const deaf = withChangedStack(prodStacks, DATA, (template) => {
+    const partitioned = withChangedStack(prodStacks, DATA, (template) => {
       for (const [id, { Type: type }] of Object.entries(template.Resources)) {
         if (type === 'AWS::EC2::SecurityGroupIngress' && /^RingUs(West|East)2ToNodes/.test(id))
           delete template.Resources[id];
       }
     });
-    expect(quorums(deaf, {})).toEqual({ 'us-east-1': LOCAL, 'us-west-2': ALL });
+    expect(quorums(partitioned, {})).toEqual({ 'us-east-1': LOCAL, 'us-west-2': ALL });
   });
 
   test('a volume in a different zone from its instance', () => {
-    const torn = withChangedStack(prodStacks, DATA, (template) => {
+    const misplaced = withChangedStack(prodStacks, DATA, (template) => {
       resourceIn(template, 'AWS::EC2::Volume', '"prod ring-3"').Properties['AvailabilityZone'] = 'us-east-1a';
     });
-    expect(readRing(torn).filter(({ zone, volumeZone }) => zone !== volumeZone)).toHaveLength(1);
+    expect(readCassandraNodes(misplaced).filter(({ zone, volumeZone }) => zone !== volumeZone)).toHaveLength(1);
   });
 
   test('two volumes with the same tag', () =>
     expect(() =>
-      readRing(
+      readCassandraNodes(
         withChangedStack(prodStacks, DATA, (template) => {
           template.Resources['Twin'] = resourceIn(template, 'AWS::EC2::Volume', '"prod ring-3"');
         }),
@@ -145,11 +145,11 @@ describe('the checks detect', () => {
 });
 
 /** Returns the literal value of an instance tag in the launch template. */
-function machineTag({ launchData }: Machines, key: string): string | undefined {
-  const tags = items(launchData['TagSpecifications'])
-    .map(members)
+function instanceTag({ launchData }: Instances, key: string): string | undefined {
+  const tags = asArray(launchData['TagSpecifications'])
+    .map(asObject)
     .filter(({ ResourceType: type }) => type === 'instance')
-    .flatMap(({ Tags: list }) => items(list).map(members));
+    .flatMap(({ Tags: list }) => asArray(list).map(asObject));
   const value = tags.find((tag) => tag['Key'] === key)?.['Value'];
   return typeof value === 'string' ? value : undefined;
 }

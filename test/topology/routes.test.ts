@@ -2,9 +2,15 @@
 
 import { describe, expect, test } from '@jest/globals';
 import { keyOf, stacksOf } from '../../operator/assembly.ts';
-import { covers, EVERYWHERE } from '../../tools/topology/cidr.ts';
+import { ANY_IPV4, covers } from '../../tools/topology/cidr.ts';
 import type { Topology } from '../../tools/topology/model.ts';
-import { type Networks, type Peering, type Route, reachOf, type Subnet } from '../../tools/topology/network.ts';
+import {
+  internetAccessOf,
+  type Networks,
+  type Peering,
+  type Route,
+  type Subnet,
+} from '../../tools/topology/network.ts';
 import { sharedStacks, sharedTopology } from './support/assembly.ts';
 import { idOf, resourceIn, withChangedStack } from './support/changed.ts';
 
@@ -29,60 +35,64 @@ const peerRoutes = ({ networks }: Topology): readonly PeerRoute[] =>
   );
 
 /** Lists the subnets in the peer VPC that a route reaches. */
-const behind = ({ networks }: Topology, { subnet, route, peering }: PeerRoute) => {
+const destinationSubnets = ({ networks }: Topology, { subnet, route, peering }: PeerRoute) => {
   const there = peering?.sides.find((side) => side !== subnet.network);
   const isNear = peering?.sides.includes(subnet.network) === true;
   return networks.subnets.filter(({ network, cidr }) => isNear && network === there && covers(route.destination, cidr));
 };
 
-const leadingNowhere = (topology: Topology) =>
+const deadEndRoutes = (topology: Topology) =>
   peerRoutes(topology)
-    .filter((one) => behind(topology, one).length === 0)
+    .filter((one) => destinationSubnets(topology, one).length === 0)
     .map(({ subnet, route }) => label(subnet, route));
 
-const withoutWayBack = (topology: Topology) => {
+const oneWayRoutes = (topology: Topology) => {
   const all = peerRoutes(topology);
   return all
     .filter((one) =>
-      behind(topology, one).some(
-        (other) => !all.some((back) => back.subnet === other && behind(topology, back).includes(one.subnet)),
+      destinationSubnets(topology, one).some(
+        (other) =>
+          !all.some((back) => back.subnet === other && destinationSubnets(topology, back).includes(one.subnet)),
       ),
     )
     .map(({ subnet, route }) => label(subnet, route));
 };
 
 /** Lists the peering routes that no flow uses. */
-const untravelled = (topology: Topology) => {
+const unusedRoutes = (topology: Topology) => {
   const places = (end: unknown) =>
     typeof end === 'object' && end !== null
       ? (end as { subnets: readonly Subnet[] }).subnets.map(({ kind, network }) => `${network.key} ${kind}`)
       : [];
-  const travelled = new Set(
+  const usedPairs = new Set(
     topology.flows.flatMap(({ from, to }) =>
       places(from).flatMap((a) => places(to).flatMap((b) => [`${a} ${b}`, `${b} ${a}`])),
     ),
   );
   const place = ({ kind, network }: Subnet) => `${network.key} ${kind}`;
   return peerRoutes(topology)
-    .filter((one) => !behind(topology, one).some((other) => travelled.has(`${place(one.subnet)} ${place(other)}`)))
+    .filter(
+      (one) =>
+        !destinationSubnets(topology, one).some((other) => usedPairs.has(`${place(one.subnet)} ${place(other)}`)),
+    )
     .map(({ subnet, route }) => label(subnet, route));
 };
 
-const reaches = ({ networks }: Topology) =>
+const internetAccessByKind = ({ networks }: Topology) =>
   Object.fromEntries(
     [...Map.groupBy(networks.subnets, ({ kind }) => kind)]
-      .map(([kind, subnets]) => [kind, [...new Set(subnets.map(reachOf))].join(' and ')] as const)
+      .map(([kind, subnets]) => [kind, [...new Set(subnets.map(internetAccessOf))].join(' and ')] as const)
       .sort(),
   );
 
 describe.each(['dev', 'loadtest', 'prod'])('in %s', (environment) => {
   const topology = sharedTopology(environment);
 
-  test('every cross-region route has a return route', () => expect(withoutWayBack(topology)).toEqual([]));
+  test('every cross-region route has a return route', () => expect(oneWayRoutes(topology)).toEqual([]));
 
-  test('every cross-region route reaches a subnet', () => expect(leadingNowhere(topology)).toEqual([]));
+  test('every cross-region route reaches a subnet', () => expect(deadEndRoutes(topology)).toEqual([]));
 
-  test('no cross-region route is unused', () => expect(untravelled(topology)).toEqual([]));
+  test('no cross-region route is unused', () => expect(unusedRoutes(topology)).toEqual([]));
 
   test('CIDR blocks do not overlap, and each subnet is inside its VPC', () => {
     const { networks, subnets } = topology.networks;
@@ -112,8 +122,14 @@ describe.each(['dev', 'loadtest', 'prod'])('in %s', (environment) => {
 
 test('keysigner, Cassandra, log router, OpenSearch and endpoint subnets are isolated, and no service subnet is public', () => {
   const closed = { endpoint: 'none', keysigner: 'none', logRouter: 'none', ring: 'none', search: 'none' };
-  expect(reaches(prod)).toEqual({ ...closed, dbwriter: 'nat', public: 'internet', tokenserver: 'nat', webhead: 'nat' });
-  expect(reaches(sharedTopology('loadtest'))).toEqual({
+  expect(internetAccessByKind(prod)).toEqual({
+    ...closed,
+    dbwriter: 'nat',
+    public: 'internet',
+    tokenserver: 'nat',
+    webhead: 'nat',
+  });
+  expect(internetAccessByKind(sharedTopology('loadtest'))).toEqual({
     ...closed,
     dbwriter: 'nat',
     generator: 'nat',
@@ -146,23 +162,23 @@ describe('the checks detect', () => {
     const cut = withChangedStack(prodStacks, WEST, (template) => {
       delete template.Resources[idOf(template, 'AWS::EC2::Route', RING_ROUTE)];
     });
-    expect(withoutWayBack(cut)).toContain('us-east-1 ring us-east-1a to 10.21.40.0/21');
+    expect(oneWayRoutes(cut)).toContain('us-east-1 ring us-east-1a to 10.21.40.0/21');
   });
 
   test('a route to an unused CIDR block', () => {
-    const astray = withChangedStack(prodStacks, WEST, (template) => {
+    const misrouted = withChangedStack(prodStacks, WEST, (template) => {
       resourceIn(template, 'AWS::EC2::Route', RING_ROUTE).Properties['DestinationCidrBlock'] = '10.99.0.0/21';
     });
-    expect(leadingNowhere(astray)).toEqual(ZONES.map((zone) => `us-west-2 ring ${zone} to 10.99.0.0/21`));
+    expect(deadEndRoutes(misrouted)).toEqual(ZONES.map((zone) => `us-west-2 ring ${zone} to 10.99.0.0/21`));
   });
 
   test('a route through the wrong peering connection', () => {
-    const astray = withChangedStack(prodStacks, WEST, (template) => {
+    const misrouted = withChangedStack(prodStacks, WEST, (template) => {
       const wrong = resourceIn(template, 'AWS::EC2::Route', 'RoutesToUsEast2ringToring');
       resourceIn(template, 'AWS::EC2::Route', RING_ROUTE).Properties['VpcPeeringConnectionId'] =
         wrong.Properties['VpcPeeringConnectionId'];
     });
-    expect(leadingNowhere(astray)).toEqual(ZONES.map((zone) => `us-west-2 ring ${zone} to 10.20.40.0/21`));
+    expect(deadEndRoutes(misrouted)).toEqual(ZONES.map((zone) => `us-west-2 ring ${zone} to 10.20.40.0/21`));
   });
 
   test('a keysigner subnet with a route to the internet', () => {
@@ -171,10 +187,10 @@ describe('the checks detect', () => {
       const tableId = idOf(template, 'AWS::EC2::RouteTable', 'NetworkkeysignerRoutes');
       template.Resources['Opened'] = {
         Type: 'AWS::EC2::Route',
-        Properties: { ...webhead.Properties, RouteTableId: { Ref: tableId }, DestinationCidrBlock: EVERYWHERE },
+        Properties: { ...webhead.Properties, RouteTableId: { Ref: tableId }, DestinationCidrBlock: ANY_IPV4 },
       };
     });
-    expect(reaches(opened)['keysigner']).toBe('nat and none');
+    expect(internetAccessByKind(opened)['keysigner']).toBe('nat and none');
   });
 
   test('a route that no flow uses', () => {
@@ -182,6 +198,6 @@ describe('the checks detect', () => {
       const ring = resourceIn(template, 'AWS::EC2::Route', 'RoutesToUsWest2ringToring');
       ring.Properties['DestinationCidrBlock'] = '10.21.8.0/21';
     });
-    expect(untravelled(idle)).toContain('us-east-1 ring us-east-1a to 10.21.8.0/21');
+    expect(unusedRoutes(idle)).toContain('us-east-1 ring us-east-1a to 10.21.8.0/21');
   });
 });

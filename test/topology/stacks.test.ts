@@ -2,17 +2,17 @@
 
 import { describe, expect, test } from '@jest/globals';
 import { type AssembledStack, stacksOf } from '../../operator/assembly.ts';
-import { createValues } from '../../tools/topology/values.ts';
+import { createValueResolver } from '../../tools/topology/values.ts';
 import { sharedStacks } from './support/assembly.ts';
 import { changedStacks } from './support/changed.ts';
-import { type Night, type Pass, readPasses, stacksLeft } from './support/deletion.ts';
+import { type DeletionAttempt, readDeletionAttempts, stacksLeft, type TeardownOptions } from './support/deletion.ts';
 import { findCycle, readReferences, type StackReference } from './support/stack-graph.ts';
 
 const all = sharedStacks();
 const ENVIRONMENTS = ['dev', 'loadtest', 'prod'];
 
-const referencesOf = (stacks: readonly AssembledStack[]) => readReferences(stacks, createValues(stacks));
-const needsOf = (stacks: readonly AssembledStack[], references: readonly StackReference[]) =>
+const referencesOf = (stacks: readonly AssembledStack[]) => readReferences(stacks, createValueResolver(stacks));
+const dependenciesOf = (stacks: readonly AssembledStack[], references: readonly StackReference[]) =>
   new Map(
     stacks.map(({ name, dependencies }) => [
       name,
@@ -72,10 +72,10 @@ describe.each(ENVIRONMENTS)('in %s', (environment) => {
   const stacks = stacksOf(all, environment);
   const references = referencesOf(stacks);
 
-  test('stack dependencies have no cycle', () => expect(findCycle(needsOf(stacks, references))).toEqual([]));
+  test('stack dependencies have no cycle', () => expect(findCycle(dependenciesOf(stacks, references))).toEqual([]));
 
   test('every referenced stack is deployed first', () => {
-    const needs = needsOf(stacks, []);
+    const needs = dependenciesOf(stacks, []);
     const isBefore = (name: string, wanted: string): boolean =>
       (needs.get(name) ?? []).some((one) => one === wanted || isBefore(one, wanted));
     expect(
@@ -129,8 +129,8 @@ test('release stacks have no cross-stack references or dependencies', () => {
 describe('the nightly teardown of loadtest', () => {
   const stacks = stacksOf(all, 'loadtest');
   const references = referencesOf(stacks);
-  const passes = readPasses(stacks);
-  const morning = (night: Partial<Night>, left = passes) =>
+  const passes = readDeletionAttempts(stacks);
+  const stacksAfterTeardown = (night: Partial<TeardownOptions>, left = passes) =>
     stacksLeft(stacks, references, left, { minutesToGo: () => 0, ...night });
 
   test('every stack gets at least three deletion attempts', () => {
@@ -145,26 +145,26 @@ describe('the nightly teardown of loadtest', () => {
     ).toEqual([]));
 
   test.each([0, 3, 10, 25])('all stacks are deleted if each takes %i minutes', (minutes) =>
-    expect(morning({ minutesToGo: () => minutes })).toEqual([]),
+    expect(stacksAfterTeardown({ minutesToGo: () => minutes })).toEqual([]),
   );
 
   test('all stacks are deleted if the OpenSearch domain takes an hour', () =>
-    expect(morning({ minutesToGo: (stack) => (stack.endsWith('-logs') ? 60 : 10) })).toEqual([]));
+    expect(stacksAfterTeardown({ minutesToGo: (stack) => (stack.endsWith('-logs') ? 60 : 10) })).toEqual([]));
 
   test('all stacks are deleted if any single attempt fails', () => {
     const survivors = passes.flatMap((failing) => {
-      const left = morning({ minutesToGo: () => 10, fails: (pass: Pass) => pass === failing });
+      const left = stacksAfterTeardown({ minutesToGo: () => 10, fails: (pass: DeletionAttempt) => pass === failing });
       return left.length === 0 ? [] : [`without ${failing.stack} at ${failing.minute}: ${left.join(', ')}`];
     });
     expect(survivors).toEqual([]);
   });
 
   test('all stacks are deleted if every attempt in the first hour fails', () =>
-    expect(morning({ minutesToGo: () => 10, fails: ({ minute }) => minute < 60 })).toEqual([]));
+    expect(stacksAfterTeardown({ minutesToGo: () => 10, fails: ({ minute }) => minute < 60 })).toEqual([]));
 
   test('the stack with the schedules is deleted last in each region', () => {
     const order: string[] = [];
-    morning({
+    stacksAfterTeardown({
       minutesToGo: (stack) => {
         order.push(stack);
         return 0;
@@ -178,7 +178,7 @@ describe('the nightly teardown of loadtest', () => {
   test('a single round in the wrong order leaves stacks that were still in use', () => {
     const reversed = passes.filter(({ minute }) => minute < 20).toReversed();
     expect(
-      morning(
+      stacksAfterTeardown(
         {},
         reversed.map((pass, minute) => ({ ...pass, minute })),
       ),
@@ -186,13 +186,13 @@ describe('the nightly teardown of loadtest', () => {
   });
 
   test('a stack that cannot be deleted keeps its dependencies and the schedules', () => {
-    const left = morning({ fails: ({ stack }) => stack === 'loadtest-us-west-2-data' });
+    const left = stacksAfterTeardown({ fails: ({ stack }) => stack === 'loadtest-us-west-2-data' });
     expect(left).toEqual(
       expect.arrayContaining(['loadtest-us-west-2-data', 'loadtest-us-west-2-lifetime', 'loadtest-us-west-2-network']),
     );
   });
 
-  test('prod has no deletion schedule', () => expect(readPasses(stacksOf(all, 'prod'))).toEqual([]));
+  test('prod has no deletion schedule', () => expect(readDeletionAttempts(stacksOf(all, 'prod'))).toEqual([]));
 });
 
 describe('the checks detect', () => {

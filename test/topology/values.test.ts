@@ -3,7 +3,7 @@
 import { expect, test } from '@jest/globals';
 import { keyOf, type TemplateValue } from '../../operator/assembly.ts';
 import { covers } from '../../tools/topology/cidr.ts';
-import { createValues } from '../../tools/topology/values.ts';
+import { createValueResolver } from '../../tools/topology/values.ts';
 import { stackWith } from '../support/stack-with.ts';
 
 const RESOURCES = { Vpc: { Type: 'AWS::EC2::VPC' } };
@@ -17,7 +17,7 @@ const near = stackWith('near', RESOURCES, {
   outputs: { Again: { Value: { 'Fn::ImportValue': 'east:Id' } } },
 });
 const west = stackWith('west', RESOURCES, { region: 'us-west-2' });
-const values = createValues([east, near, west]);
+const values = createValueResolver([east, near, west]);
 const OUTPUT = { StackName: 'near', Region: 'us-east-1', OutputName: 'Again' };
 
 test('resolves an import, and a cross-region output that is itself an import', () => {

@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { CfnSubnet, CfnVPC } from 'aws-cdk-lib/aws-ec2';
 import { CfnQueue } from 'aws-cdk-lib/aws-sqs';
-import { MOTO_START_MS_MAX } from '../../tools/moto/moto.ts';
+import { MOTO_START_TIMEOUT_MS } from '../../tools/moto/moto.ts';
 import { type TestAssembly, writeAssembly } from '../operator/support/assembly.ts';
 import { piclIdp } from '../operator/support/picl-idp.ts';
 
@@ -33,7 +33,7 @@ prod-us-west-2-services  1 created
 2 created, 1 failed
 `,
     }),
-  MOTO_START_MS_MAX,
+  MOTO_START_TIMEOUT_MS,
 );
 
 test('rejects an unknown environment and lists the valid ones', async () =>

@@ -14,12 +14,12 @@ created('AWS::SecretsManager::Secret', 'arn:secret', {
 });
 created('AWS::Logs::LogGroup', '/idp/errors', { LogGroupName: '/idp/errors' });
 
-const named = (...resources: readonly TemplateValue[]) =>
+const findDangling = (...resources: readonly TemplateValue[]) =>
   danglingArns({ declared: { Statement: [{ Resource: resources }] } }, registry);
 
 test('accepts the ARNs of an existing queue, secret, secret replica and log group', () =>
   expect(
-    named(
+    findDangling(
       'arn:aws:sqs:eu-west-1:222222222222:mails',
       'arn:aws:secretsmanager:eu-west-1:222222222222:secret:idp/key-set-??????',
       'arn:aws:secretsmanager:us-west-2:222222222222:secret:idp/key-set-??????',
@@ -28,17 +28,19 @@ test('accepts the ARNs of an existing queue, secret, secret replica and log grou
   ).toEqual([]));
 
 test('reports an unknown name with its path', () =>
-  expect(named('arn:aws:sqs:eu-west-1:222222222222:mails', 'arn:aws:sqs:eu-west-1:222222222222:mail')).toEqual([
+  expect(findDangling('arn:aws:sqs:eu-west-1:222222222222:mails', 'arn:aws:sqs:eu-west-1:222222222222:mail')).toEqual([
     { path: 'Statement.0.Resource.1', declared: 'arn:aws:sqs:eu-west-1:222222222222:mail', actual: undefined },
   ]));
 
 test('reports an ARN in the wrong region, including inside a JSON string', () => {
   const arn = 'arn:aws:secretsmanager:us-east-1:222222222222:secret:idp/key-set-??????';
-  expect(named(JSON.stringify({ Resource: arn })).map(({ declared }) => declared)).toEqual([arn]);
+  expect(findDangling(JSON.stringify({ Resource: arn })).map(({ declared }) => declared)).toEqual([arn]);
 });
 
 test('ignores wildcards and services with generated IDs', () =>
-  expect(named('arn:aws:sqs:eu-west-1:222222222222:*', 'arn:aws:ec2:eu-west-1:222222222222:volume/vol-1')).toEqual([]));
+  expect(
+    findDangling('arn:aws:sqs:eu-west-1:222222222222:*', 'arn:aws:ec2:eu-west-1:222222222222:volume/vol-1'),
+  ).toEqual([]));
 
 function created(type: string, physicalId: string, declared: Properties): void {
   const resource = { Type: type };

@@ -2,22 +2,22 @@
 
 import { expect, test } from '@jest/globals';
 import type { Properties } from '../../operator/assembly.ts';
-import { lookUp } from '../../tools/trial/dynamic-references.ts';
-import type { Ask } from '../../tools/trial/handlers/resource-handler.ts';
+import { resolveDynamicReferences } from '../../tools/trial/dynamic-references.ts';
+import type { ReadCall } from '../../tools/trial/handlers/resource-handler.ts';
 
 const ARN = 'arn:aws:secretsmanager:eu-west-1:222222222222:secret:idp/login-AbCdEf';
 
 /** A fake region with one parameter and one secret that has two JSON keys. */
-const ask: Ask = async (operation, parameters): Promise<Properties> => {
-  const asked = `${operation} ${JSON.stringify(parameters)}`;
-  if (asked === 'ssm:GetParameter {"Name":"/idp/size:2","WithDecryption":false}')
+const ask: ReadCall = async (operation, parameters): Promise<Properties> => {
+  const request = `${operation} ${JSON.stringify(parameters)}`;
+  if (request === 'ssm:GetParameter {"Name":"/idp/size:2","WithDecryption":false}')
     return { Parameter: { Value: 'large' } };
-  if (asked === `secretsmanager:GetSecretValue {"SecretId":"${ARN}"}`)
+  if (request === `secretsmanager:GetSecretValue {"SecretId":"${ARN}"}`)
     return { SecretString: '{"user":"mail","word":"$&"}' };
-  if (asked === 'secretsmanager:GetSecretValue {"SecretId":"idp/login","VersionStage":"AWSPREVIOUS"}') {
+  if (request === 'secretsmanager:GetSecretValue {"SecretId":"idp/login","VersionStage":"AWSPREVIOUS"}') {
     return { SecretString: 'before' };
   }
-  throw new Error(`not found: ${asked}`);
+  throw new Error(`not found: ${request}`);
 };
 
 test.each([
@@ -30,7 +30,7 @@ test.each([
   ],
   ["leaves EC2's own resolve:ssm syntax unchanged", 'resolve:ssm:/image', 'resolve:ssm:/image'],
 ])('%s', async (_, text, expected) =>
-  expect(await lookUp({ Values: [text, 1] }, ask)).toEqual({ Values: [expected, 1] }),
+  expect(await resolveDynamicReferences({ Values: [text, 1] }, ask)).toEqual({ Values: [expected, 1] }),
 );
 
 test.each([
@@ -41,4 +41,4 @@ test.each([
     '{{resolve:s3:bucket}}',
     'dynamic reference: got s3, allowed: ssm, ssm-secure, secretsmanager',
   ],
-])('rejects %s', (_, text, message) => expect(lookUp(text, ask)).rejects.toThrow(message));
+])('rejects %s', (_, text, message) => expect(resolveDynamicReferences(text, ask)).rejects.toThrow(message));

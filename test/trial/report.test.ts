@@ -2,7 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import type { Properties } from '../../operator/assembly.ts';
-import { isSound, reportJson, reportLines, type Trial } from '../../tools/trial/report.ts';
+import { reportJson, reportLines, type Trial, trialPassed } from '../../tools/trial/report.ts';
 import { type Coverage, createResourceRegistry, type Difference } from '../../tools/trial/resource-registry.ts';
 import { stackWith } from '../support/stack-with.ts';
 
@@ -11,7 +11,7 @@ const IMAGES = stackWith('images', {});
 
 test('reports success and lists the types that moto lacks', () => {
   const trial = trialOf([], []);
-  expect(isSound(trial)).toBe(true);
+  expect(trialPassed(trial)).toBe(true);
   expect(reportLines(trial)).toEqual([
     'network  1 created',
     'images   1 modelled, 1 only checked',
@@ -31,7 +31,7 @@ test('lists errors and differences under their stack, and only counts skipped re
       { ...fault, id: 'Pipeline', message: 'images/Recipe was not created', waits: true },
     ],
   );
-  expect(isSound(trial)).toBe(false);
+  expect(trialPassed(trial)).toBe(false);
   expect(reportLines(trial).slice(0, 6)).toEqual([
     'network  1 created, 1 differing from the template',
     '  DIFFERS  Vpc.CidrBlock (AWS::EC2::VPC): declared "10.1.0.0/16", actual "10.2.0.0/16"',

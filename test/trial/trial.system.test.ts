@@ -1,8 +1,8 @@
 /** Deploys loadtest's templates to moto, and checks that invalid templates fail as they would on AWS. */
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { type AssembledStack, items, members, resourcesOf, stacksOf } from '../../operator/assembly.ts';
-import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../tools/moto/moto.ts';
+import { type AssembledStack, asArray, asObject, resourcesOf, stacksOf } from '../../operator/assembly.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
 import { deploy } from '../../tools/trial/deploy.ts';
 import { inspect } from '../../tools/trial/inspect.ts';
 import type { Trial } from '../../tools/trial/report.ts';
@@ -13,12 +13,12 @@ import { stackWith } from '../support/stack-with.ts';
 import { sharedStacks } from '../topology/support/assembly.ts';
 
 /** The deployment takes about 20 s on an idle host. */
-const DEPLOY_MS_MAX = 300_000;
+const DEPLOY_TIMEOUT_MS = 300_000;
 
 let moto: Moto;
 beforeAll(async () => {
   moto = await startMoto({ accountId: LOADTEST.account, managedPolicies: true });
-}, MOTO_START_MS_MAX);
+}, MOTO_START_TIMEOUT_MS);
 afterAll(() => moto?.stop());
 
 test('a stack whose image is not baked is rejected, with the bake command', async () => {
@@ -33,7 +33,7 @@ describe('loadtest', () => {
   let trial: Trial;
   beforeAll(async () => {
     trial = await tryDeploy(moto, stacksOf(sharedStacks(), 'loadtest'), [LOADTEST.publicZone]);
-  }, DEPLOY_MS_MAX);
+  }, DEPLOY_TIMEOUT_MS);
 
   test('creates every resource as declared', () => {
     expect(trial.faults).toEqual([]);
@@ -71,15 +71,15 @@ describe('loadtest', () => {
     const [webheads] = trial.registry
       .ofType('AWS::AutoScaling::AutoScalingGroup')
       .filter(({ stack, id }) => stack.name === 'loadtest-us-east-1-services' && id.startsWith('Webhead'));
-    const groups = await asked('autoscaling', 'DescribeAutoScalingGroups', {
+    const groups = await callMoto('autoscaling', 'DescribeAutoScalingGroups', {
       AutoScalingGroupNames: [webheads?.physicalId],
     });
     const [group] = groups['AutoScalingGroups'] as unknown as readonly {
       Instances: readonly { AvailabilityZone: string }[];
     }[];
     expect(group?.Instances.map(({ AvailabilityZone: zone }) => zone)).toEqual(['us-east-1a', 'us-east-1b']);
-    const [TargetGroupArn] = items(webheads?.declared['TargetGroupARNs']);
-    const health = await asked('elbv2', 'DescribeTargetHealth', { TargetGroupArn });
+    const [TargetGroupArn] = asArray(webheads?.declared['TargetGroupARNs']);
+    const health = await callMoto('elbv2', 'DescribeTargetHealth', { TargetGroupArn });
     expect(health['TargetHealthDescriptions']).toHaveLength(2);
   });
 });
@@ -215,8 +215,8 @@ test('detects resources that were changed or deleted after the deployment', asyn
     QueueUrl: registry.byLogicalId('changed', 'Letters')?.physicalId,
     Attributes: { VisibilityTimeout: 60 },
   };
-  await asked('sqs', 'SetQueueAttributes', change, 'eu-west-1');
-  await asked('ec2', 'DeleteVolume', { VolumeId: registry.byLogicalId('changed', 'Disk')?.physicalId }, 'eu-west-1');
+  await callMoto('sqs', 'SetQueueAttributes', change, 'eu-west-1');
+  await callMoto('ec2', 'DeleteVolume', { VolumeId: registry.byLogicalId('changed', 'Disk')?.physicalId }, 'eu-west-1');
   const found = (await inspect(registry, moto)).map(({ resource, differences }) => [resource.id, differences]);
   expect(Object.fromEntries(found)).toEqual({
     Letters: [{ path: 'VisibilityTimeout', declared: 30, actual: '60' }],
@@ -229,6 +229,6 @@ async function messagesOf(...stacks: readonly AssembledStack[]): Promise<readonl
   return faults.map(({ id, message }) => `${id}: ${message}`);
 }
 
-async function asked(service: string, operation: string, parameters: object, region = 'us-east-1') {
-  return members((await moto.call({ service, region, operation, parameters })) as never);
+async function callMoto(service: string, operation: string, parameters: object, region = 'us-east-1') {
+  return asObject((await moto.call({ service, region, operation, parameters })) as never);
 }

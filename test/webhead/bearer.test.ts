@@ -33,9 +33,9 @@ afterAll(() => accounts.close());
 const address = () => `${randomBytes(6).toString('hex')}@example.org`;
 const idOf = (kind: TokenKind, token: string) => deriveToken(kind, Buffer.from(token, 'hex')).tokenId.toString('hex');
 const bearer = (prefix: string, id: string) => ({ authorization: `Bearer ${prefix}_${id}` });
-const ask = async (method: 'GET' | 'POST', url: string, headers: Record<string, string>, payload: object = {}) => {
-  const answer = await accounts.app.inject({ method, url, headers, ...(method === 'POST' ? { payload } : {}) });
-  return { status: answer.statusCode, ...answer.json() };
+const send = async (method: 'GET' | 'POST', url: string, headers: Record<string, string>, payload: object = {}) => {
+  const response = await accounts.app.inject({ method, url, headers, ...(method === 'POST' ? { payload } : {}) });
+  return { status: response.statusCode, ...response.json() };
 };
 const mailedCode = () => {
   const mail = accounts.fixture.mails.at(-1);
@@ -53,7 +53,7 @@ const makeIds = async (): Promise<Readonly<Record<TokenKind, string>>> => {
   const accountResetToken = await client.verifyForgotCode(reset.passwordForgotToken, mailedCode());
   const { passwordForgotToken } = await client.sendForgotCode(one.email);
   const { authPW } = await deriveCredentials(one.email, PASSWORD);
-  const started = await ask('POST', '/v1/password/change/start', {}, { email: one.email, oldAuthPW: authPW });
+  const started = await send('POST', '/v1/password/change/start', {}, { email: one.email, oldAuthPW: authPW });
   const tokens = { ...one, accountResetToken, passwordForgotToken, ...started };
   return Object.fromEntries(TOKEN_KINDS.map((kind) => [kind, idOf(kind, tokens[kind])])) as Record<TokenKind, string>;
 };
@@ -74,12 +74,12 @@ test.each(ROUTES)('$method $path accepts only the id of a $kind', async ({ metho
   const ids = await makeIds();
   const refused = { status: 401, errno: 110, message: 'Invalid authentication token in request signature' };
   for (const other of TOKEN_KINDS.filter((one) => one !== kind)) {
-    expect(await ask(method, path, bearer(PREFIX_OF[other], ids[other]))).toMatchObject(refused);
-    expect(await ask(method, path, bearer(PREFIX_OF[kind], ids[other]))).toMatchObject(refused);
-    expect(await ask(method, path, bearer(PREFIX_OF[other], ids[kind]))).toMatchObject(refused);
+    expect(await send(method, path, bearer(PREFIX_OF[other], ids[other]))).toMatchObject(refused);
+    expect(await send(method, path, bearer(PREFIX_OF[kind], ids[other]))).toMatchObject(refused);
+    expect(await send(method, path, bearer(PREFIX_OF[other], ids[kind]))).toMatchObject(refused);
   }
   // A 400 for the empty body also shows that authentication passed.
-  expect([200, 400]).toContain((await ask(method, path, bearer(PREFIX_OF[kind], ids[kind].toUpperCase()))).status);
+  expect([200, 400]).toContain((await send(method, path, bearer(PREFIX_OF[kind], ids[kind].toUpperCase()))).status);
 });
 
 test('the whole account lifecycle works with Bearer ids', async () => {
@@ -111,11 +111,11 @@ test('a session id can be exchanged for a refresh token, and both can list devic
   const headers = bearer('fxs', idOf('sessionToken', sessionToken));
   const scope = 'https://identity.mozilla.com/apps/oldsync';
   const grant = { grant_type: 'fxa-credentials', client_id: FIREFOX, scope, access_type: 'offline' };
-  const { refresh_token: refresh } = await ask('POST', '/v1/oauth/token', headers, grant);
-  for (const borne of [headers, { authorization: `Bearer ${refresh}` }])
-    expect((await accounts.app.inject({ url: '/v1/account/devices', headers: borne })).json()).toEqual([]);
+  const { refresh_token: refresh } = await send('POST', '/v1/oauth/token', headers, grant);
+  for (const authHeaders of [headers, { authorization: `Bearer ${refresh}` }])
+    expect((await accounts.app.inject({ url: '/v1/account/devices', headers: authHeaders })).json()).toEqual([]);
   const named = { authorization: `Bearer fxs_${refresh}` };
-  expect(await ask('GET', '/v1/account/devices', named)).toMatchObject({ status: 401, errno: 110 });
+  expect(await send('GET', '/v1/account/devices', named)).toMatchObject({ status: 401, errno: 110 });
 });
 
 test('a malformed Bearer id is rejected with errno 110', async () => {
@@ -130,7 +130,7 @@ test('a malformed Bearer id is rejected with errno 110', async () => {
     sessionToken,
     `fxs_${sessionToken}`,
   ])
-    expect(await ask('GET', '/v1/session/status', { authorization: `Bearer ${text}` })).toMatchObject({
+    expect(await send('GET', '/v1/session/status', { authorization: `Bearer ${text}` })).toMatchObject({
       status: 401,
       errno: 110,
     });
@@ -141,7 +141,7 @@ test('strict Hawk rejects Bearer ids, because they can be replayed', async () =>
   const payload = { email: address(), authPW: 'ab'.repeat(32), preVerified: true };
   const created = await strict.app.inject({ method: 'POST', url: '/v1/account/create', payload });
   const headers = bearer('fxs', idOf('sessionToken', created.json().sessionToken));
-  const answer = await strict.app.inject({ url: '/v1/session/status', headers });
-  expect(answer.json()).toMatchObject({ code: 401, errno: 110 });
+  const response = await strict.app.inject({ url: '/v1/session/status', headers });
+  expect(response.json()).toMatchObject({ code: 401, errno: 110 });
   await strict.close();
 });

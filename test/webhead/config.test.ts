@@ -20,7 +20,7 @@ const PRODUCTION = {
   WEBHEAD_REDIRECT_DOMAIN: 'firefox.com',
 };
 
-function faultsOf(changes: Record<string, string | undefined>): readonly string[] {
+function configErrors(changes: Record<string, string | undefined>): readonly string[] {
   try {
     readWebheadConfig({ ...PRODUCTION, ...changes });
     return [];
@@ -47,12 +47,12 @@ test('lists every setting that is unsafe in production', () => {
     WEBHEAD_VERIFIER_VERSION: '0',
     WEBHEAD_LIMITS: 'false',
   };
-  expect(variablesOf(faultsOf(unsafe))).toEqual(Object.keys(unsafe).sort());
-  expect(faultsOf({ ...unsafe, WEBHEAD_ENVIRONMENT: 'development' })).toEqual([]);
+  expect(variablesOf(configErrors(unsafe))).toEqual(Object.keys(unsafe).sort());
+  expect(configErrors({ ...unsafe, WEBHEAD_ENVIRONMENT: 'development' })).toEqual([]);
 });
 
 test('reports every invalid or unknown setting with its value', () => {
-  const faults = faultsOf({
+  const faults = configErrors({
     WEBHEAD_PORT: '70000',
     WEBHEAD_CORS_ORIGIN: 'example.org',
     WEBHEAD_REDIRECT_DOMAIN: undefined,
@@ -71,5 +71,5 @@ test.each([
   ['a certificate without its key', { WEBHEAD_TLS_CERTIFICATE_FILE: '/srv/cert.pem' }, 'WEBHEAD_TLS_CERTIFICATE_FILE'],
   ['a SQLite store without a file', { WEBHEAD_SQLITE_FILE: undefined }, 'WEBHEAD_SQLITE_FILE'],
 ])('rejects %s', (_what, changes, variable) => {
-  expect(variablesOf(faultsOf(changes))).toEqual([variable]);
+  expect(variablesOf(configErrors(changes))).toEqual([variable]);
 });

@@ -55,8 +55,8 @@ async function makeTokens(): Promise<Readonly<Record<TokenKind, string>>> {
 async function grantAccess(): Promise<string> {
   const [url, body] = ['/v1/oauth/token', { grant_type: 'fxa-credentials', client_id: DESKTOP, scope: 'profile' }];
   const authorization = sign({ kind: 'sessionToken', method: 'POST', url, body: JSON.stringify(body) });
-  const answer = await accounts.app.inject({ method: 'POST', url, payload: body, headers: { authorization } });
-  return answer.json().access_token;
+  const response = await accounts.app.inject({ method: 'POST', url, payload: body, headers: { authorization } });
+  return response.json().access_token;
 }
 
 const sign = ({
@@ -132,7 +132,7 @@ const someValue = fc.oneof(
   { weight: 2, arbitrary: fc.jsonValue() as fc.Arbitrary<unknown> },
 );
 
-const MEMBERS = [
+const FIELD_NAMES = [
   'email',
   'authPW',
   'oldAuthPW',
@@ -184,7 +184,7 @@ const someBody = fc.oneof(
   {
     weight: 8,
     arbitrary: fc
-      .dictionary(fc.constantFrom(...MEMBERS), someValue, { maxKeys: 8 })
+      .dictionary(fc.constantFrom(...FIELD_NAMES), someValue, { maxKeys: 8 })
       .map((body) => JSON.stringify(body)),
   },
   { weight: 1, arbitrary: fc.jsonValue().map((value) => JSON.stringify(value)) },
@@ -289,15 +289,15 @@ function authorizationOf(
   return sign({ kind, method, url, body: authorization === 'signed' ? body : undefined });
 }
 
-function checkAnswer(method: string, { statusCode, headers, json }: LightMyRequestResponse): void {
+function checkResponse(method: string, { statusCode, headers, json }: LightMyRequestResponse): void {
   expect(headers['timestamp']).toMatch(/^\d+$/);
   if (method === 'OPTIONS' || method === 'HEAD') return;
   expect(headers['content-type']).toBe('application/json; charset=utf-8');
-  const told = json();
+  const responseBody = json();
   if (statusCode === 200) return;
   const text = expect.any(String);
-  expect(told).toMatchObject({ code: statusCode, info: text, message: text, error: text });
-  expect(KNOWN_ERRNOS.has(told.errno)).toBe(true);
+  expect(responseBody).toMatchObject({ code: statusCode, info: text, message: text, error: text });
+  expect(KNOWN_ERRNOS.has(responseBody.errno)).toBe(true);
   expect(statusCode).toBeLessThan(500);
 }
 
@@ -311,9 +311,9 @@ test(
         const route = routes[some.route % routes.length];
         if (route === undefined) throw new Error('no route');
         const request = requestOf(some, route);
-        const answer = await accounts.app.inject(request);
-        seen.add(answer.statusCode);
-        checkAnswer(request.method, answer);
+        const response = await accounts.app.inject(request);
+        seen.add(response.statusCode);
+        checkResponse(request.method, response);
       }),
       { numRuns: CASES },
     );
@@ -351,10 +351,10 @@ test(
       randomBytes(500),
     ];
     for (const bytes of malformed) {
-      const answer = await exchange(bytes);
-      expect(answer).toMatch(/^HTTP\/1\.1 4\d\d /);
-      expect(answer.toLowerCase()).toContain('content-type: application/json; charset=utf-8');
-      expect(answer).toMatch(/"errno":\d+/);
+      const response = await exchange(bytes);
+      expect(response).toMatch(/^HTTP\/1\.1 4\d\d /);
+      expect(response.toLowerCase()).toContain('content-type: application/json; charset=utf-8');
+      expect(response).toMatch(/"errno":\d+/);
     }
   },
   TIME_MS,

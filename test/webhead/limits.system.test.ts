@@ -43,14 +43,14 @@ afterAll(async () => {
 
 const listening = () => [...box.logs().matchAll(/"service":"webhead-primary".*"port":(\d+).*"listening"/g)];
 
-interface Answer {
+interface ApiResponse {
   readonly status: number;
   readonly retryAfter: number;
   readonly body: { readonly errno?: number; readonly retryAfter?: number };
 }
 
 /** Uses a new connection per request, so that requests are spread over the workers. */
-function ask(clientAddress: string, path: string, body: object): Promise<Answer> {
+function post(clientAddress: string, path: string, body: object): Promise<ApiResponse> {
   const headers = { 'content-type': 'application/json', 'x-forwarded-for': `10.9.8.7, ${clientAddress}` };
   return new Promise((resolve, reject) => {
     const asked = request({ host: '127.0.0.1', port, method: 'POST', path, headers, agent: false }, (response) => {
@@ -75,7 +75,7 @@ test(
   async () => {
     const answers = await Promise.all(
       Array.from({ length: 15 }, (_, index) =>
-        ask('192.0.2.1', '/v1/account/status', { email: `someone.${index}@example.org` }),
+        post('192.0.2.1', '/v1/account/status', { email: `someone.${index}@example.org` }),
       ),
     );
     expect(answers.filter(({ status }) => status === 200)).toHaveLength(5);
@@ -87,7 +87,7 @@ test(
     }
     // A request is logged after its response.
     await until('a log line of each process', () => pidsThatAnswered('/v1/account/status').size === PROCESSES);
-    expect((await ask('192.0.2.2', '/v1/account/status', { email: 'someone@example.org' })).status).toBe(200);
+    expect((await post('192.0.2.2', '/v1/account/status', { email: 'someone@example.org' })).status).toBe(200);
   },
   TIME_MS,
 );
@@ -99,15 +99,15 @@ test(
     const statuses: number[] = [];
     const forget = async (index: number) => {
       const spelt = index % 2 === 0 ? email : email.toLowerCase();
-      statuses.push((await ask(`192.0.2.${10 + index}`, '/v1/password/forgot/send_code', { email: spelt })).status);
+      statuses.push((await post(`192.0.2.${10 + index}`, '/v1/password/forgot/send_code', { email: spelt })).status);
     };
     // The account does not exist yet, and requests that send no email are not counted.
     for (let index = 0; index < 4; index += 1) await forget(index);
     const signUp = { email, authPW: '00'.repeat(32) };
-    statuses.push((await ask('192.0.2.20', '/v1/account/create', signUp)).status);
+    statuses.push((await post('192.0.2.20', '/v1/account/create', signUp)).status);
     for (let index = 4; index < 8; index += 1) await forget(index);
     expect(statuses).toEqual([400, 400, 400, 400, 200, 200, 200, 200, 429]);
-    const signUpAgain = async () => (await ask('192.0.2.20', '/v1/account/create', signUp)).status;
+    const signUpAgain = async () => (await post('192.0.2.20', '/v1/account/create', signUp)).status;
     expect([await signUpAgain(), await signUpAgain(), await signUpAgain()]).toEqual([200, 200, 429]);
   },
   TIME_MS,
@@ -119,9 +119,9 @@ test(
     const email = 'login.limit@example.org';
     const right = { email, authPW: 'ab'.repeat(32) };
     const wrong = { email, authPW: 'cd'.repeat(32) };
-    expect((await ask('192.0.2.30', '/v1/account/create', right)).status).toBe(200);
+    expect((await post('192.0.2.30', '/v1/account/create', right)).status).toBe(200);
     const login = async (address: string, credentials: object) =>
-      (await ask(address, '/v1/account/login', credentials)).body.errno;
+      (await post(address, '/v1/account/login', credentials)).body.errno;
     expect([
       await login('192.0.2.31', wrong),
       await login('192.0.2.31', wrong),

@@ -32,8 +32,8 @@ const bearing = (token: string, kind: TokenKind = 'sessionToken') => {
   return { authorization: `Bearer ${PREFIX_OF[kind]}_${tokenId.toString('hex')}` };
 };
 const post = async (url: string, payload: object, headers: Readonly<Record<string, string>> = {}) => {
-  const answer = await accounts.app.inject({ method: 'POST', url, payload, headers });
-  return { status: answer.statusCode, ...answer.json() };
+  const response = await accounts.app.inject({ method: 'POST', url, payload, headers });
+  return { status: response.statusCode, ...response.json() };
 };
 
 const verifier = randomBytes(32).toString('base64url');
@@ -96,18 +96,18 @@ describe('a device', () => {
 
   test('gets a default name when its name is cleared, and is returned in full to mobile clients', async () => {
     const { refresh_token: refreshToken } = await redeem(await codeOf());
-    const telephone = { authorization: `Bearer ${refreshToken}` };
-    const said = { name: 'Mine', type: 'mobile', availableCommands: { [COMMAND]: 'key' } };
-    const { id } = await post('/v1/account/device', said, telephone);
-    const cleared = await post('/v1/account/device', { name: null }, telephone);
+    const phone = { authorization: `Bearer ${refreshToken}` };
+    const submitted = { name: 'Mine', type: 'mobile', availableCommands: { [COMMAND]: 'key' } };
+    const { id } = await post('/v1/account/device', submitted, phone);
+    const cleared = await post('/v1/account/device', { name: null }, phone);
     expect(cleared).toMatchObject({
-      ...said,
+      ...submitted,
       status: 200,
       id,
       name: 'Firefox for Android',
       pushEndpointExpired: false,
     });
-    expect(await post('/v1/account/device', { availableCommands: null }, telephone)).toMatchObject({
+    expect(await post('/v1/account/device', { availableCommands: null }, phone)).toMatchObject({
       name: 'Firefox for Android',
       availableCommands: {},
     });
@@ -154,20 +154,20 @@ describe('a device', () => {
 
 describe('other devices are notified', () => {
   let laptop: string;
-  let telephone: { readonly id: string; readonly session: Record<string, string> };
+  let phone: { readonly id: string; readonly session: Record<string, string> };
   beforeEach(async () => {
     laptop = (await post('/v1/account/device', { name: 'Laptop', type: 'desktop' }, session)).id;
     accounts.pushed.length = 0;
     const device = { name: 'Telephone', type: 'mobile' };
     const login = await post('/v1/account/login', { email, authPW: AUTH_PW, device });
-    telephone = { id: login.device.id, session: bearing(login.sessionToken) };
-    expect(await news()).toEqual([['Laptop'], 'device_connected', { deviceName: 'Telephone' }]);
+    phone = { id: login.device.id, session: bearing(login.sessionToken) };
+    expect(await nextPush()).toEqual([['Laptop'], 'device_connected', { deviceName: 'Telephone' }]);
   });
 
   /** Waits for the next background push and returns its recipients, command and data. */
-  const news = async () => {
+  const nextPush = async () => {
     const find = () => accounts.pushed.find(({ devices }) => devices.length > 0);
-    for (let looks = 0; find() === undefined && looks < 1000; looks += 1)
+    for (let polls = 0; find() === undefined && polls < 1000; polls += 1)
       await new Promise((resolve) => setImmediate(resolve));
     const { devices, payload = '{}' } = find() ?? { devices: [] };
     accounts.pushed.length = 0;
@@ -176,15 +176,15 @@ describe('other devices are notified', () => {
   };
 
   test('of their own removal or sign-out by another device', async () => {
-    const gone = { id: telephone.id };
+    const gone = { id: phone.id };
     await post('/v1/account/device/destroy', gone, session);
-    expect(await news()).toEqual([['Telephone'], 'device_disconnected', gone]);
+    expect(await nextPush()).toEqual([['Telephone'], 'device_disconnected', gone]);
     await post('/v1/account/login', { email, authPW: AUTH_PW, device: { name: 'Tablet', type: 'mobile' } });
-    await news();
+    await nextPush();
     const listed = await accounts.app.inject({ url: '/v1/account/attached_clients', headers: session });
     const { sessionTokenId } = listed.json().find(({ name }: { name: string }) => name === 'Tablet');
     await post('/v1/account/attached_client/destroy', { sessionTokenId }, session);
-    expect(await news()).toEqual([['Tablet'], 'device_disconnected', { id: expect.any(String) }]);
+    expect(await nextPush()).toEqual([['Tablet'], 'device_disconnected', { id: expect.any(String) }]);
   });
 
   test('only if the account is verified', async () => {
@@ -192,31 +192,31 @@ describe('other devices are notified', () => {
     await post('/v1/account/device', { name: 'Laptop', type: 'desktop' }, bearing(sessionToken));
     const device = { name: 'Telephone', type: 'mobile' };
     await post('/v1/account/login', { email: `new-${email}`, authPW: AUTH_PW, device });
-    expect(await news()).toEqual([[], undefined, undefined]);
+    expect(await nextPush()).toEqual([[], undefined, undefined]);
   });
 
   test('of a sign-out', async () => {
     await post('/v1/session/destroy', {}, session);
-    expect(await news()).toEqual([['Telephone'], 'device_disconnected', { id: laptop }]);
+    expect(await nextPush()).toEqual([['Telephone'], 'device_disconnected', { id: laptop }]);
   });
 
   test('of a password change, except the device that made it', async () => {
     const { bearer, body } = await readyFor('/v1/password/change/finish');
     const [, sessionToken] = session['authorization']?.split('_') ?? [];
     await post('/v1/password/change/finish', { ...body, sessionToken }, bearer);
-    expect(await news()).toEqual([['Telephone'], 'password_changed', undefined]);
+    expect(await nextPush()).toEqual([['Telephone'], 'password_changed', undefined]);
   });
 
   test('of a reset', async () => {
     const { bearer, body } = await readyFor('/v1/account/reset');
     await post('/v1/account/reset', body, bearer);
-    expect(await news()).toEqual([['Laptop', 'Telephone'], 'password_reset', undefined]);
+    expect(await nextPush()).toEqual([['Laptop', 'Telephone'], 'password_reset', undefined]);
   });
 
   test('of account deletion', async () => {
     const { uid } = (await accounts.app.inject({ url: '/v1/session/status', headers: session })).json();
-    await post('/v1/account/destroy', { email, authPW: AUTH_PW }, telephone.session);
-    expect(await news()).toEqual([['Laptop'], 'account_destroyed', { uid }]);
+    await post('/v1/account/destroy', { email, authPW: AUTH_PW }, phone.session);
+    expect(await nextPush()).toEqual([['Laptop'], 'account_destroyed', { uid }]);
   });
 });
 
@@ -232,9 +232,9 @@ test.each([
   ['/v1/account/reset', 'reset'],
 ])('%s rejects key stretching v2 fields by name, and the %s succeeds with v1', async (path) => {
   const { bearer, body } = await readyFor(path);
-  for (const member of ['authPWVersion2', 'wrapKbVersion2', 'clientSalt']) {
-    const refused = await post(path, { ...body, [member]: 'ab'.repeat(32) }, bearer);
-    expect(refused).toMatchObject({ status: 400, errno: 107, validation: { keys: [member] } });
+  for (const field of ['authPWVersion2', 'wrapKbVersion2', 'clientSalt']) {
+    const refused = await post(path, { ...body, [field]: 'ab'.repeat(32) }, bearer);
+    expect(refused).toMatchObject({ status: 400, errno: 107, validation: { keys: [field] } });
   }
   expect(await post(path, body, bearer)).toMatchObject({ status: 200 });
 });
@@ -269,12 +269,12 @@ test('a code can be redeemed without grant_type', async () => {
 
 test('login and sign-up both return the submitted device', async () => {
   const device = { name: 'Telephone', type: 'mobile' };
-  const told = { ...device, id: expect.stringMatching(/^[0-9a-f]{32}$/), createdAt: accounts.fixture.clock.now };
+  const expected = { ...device, id: expect.stringMatching(/^[0-9a-f]{32}$/), createdAt: accounts.fixture.clock.now };
   const known = { email, authPW: AUTH_PW };
-  expect(await post('/v1/account/login', { ...known, device })).toMatchObject({ status: 200, device: told });
+  expect(await post('/v1/account/login', { ...known, device })).toMatchObject({ status: 200, device: expected });
   expect(await post('/v1/account/login', known)).not.toHaveProperty('device');
   const signUp = { email: `new-${email}`, authPW: AUTH_PW, device };
-  expect(await post('/v1/account/create', signUp)).toMatchObject({ status: 200, device: told });
+  expect(await post('/v1/account/create', signUp)).toMatchObject({ status: 200, device: expected });
   // An unknown device id is not stored, but the login succeeds.
   const unknown = { ...device, id: 'ab'.repeat(16) };
   expect(await post('/v1/account/login', { ...known, device: unknown })).not.toHaveProperty('device');
@@ -299,8 +299,8 @@ test('the service query parameter reaches every email link', async () => {
 
 describe('the profile of an account', () => {
   const profile = async (headers: Readonly<Record<string, string>>) => {
-    const answer = await accounts.app.inject({ url: '/v1/account/profile', headers: { ...headers } });
-    return { status: answer.statusCode, ...answer.json() };
+    const response = await accounts.app.inject({ url: '/v1/account/profile', headers: { ...headers } });
+    return { status: response.statusCode, ...response.json() };
   };
   const tokenFor = async (scope: string) => {
     const { access_token: token } = await redeem(await codeOf({ scope }));
@@ -313,8 +313,8 @@ describe('the profile of an account', () => {
     ['profile:email', true],
     ['profile:locale', false],
     [SYNC, false],
-  ])('includes the email address for scope %s: %j', async (scope, isTold) => {
-    expect(await profile(await tokenFor(scope))).toEqual({ status: 200, ...(isTold ? { email } : {}) });
+  ])('includes the email address for scope %s: %j', async (scope, hasEmail) => {
+    expect(await profile(await tokenFor(scope))).toEqual({ status: 200, ...(hasEmail ? { email } : {}) });
   });
 
   test('is returned for a session but not for an invalid token', async () => {

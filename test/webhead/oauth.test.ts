@@ -40,7 +40,7 @@ beforeEach(async () => {
 
 const verifier = randomBytes(32).toString('base64url');
 const challenge = createHash('sha256').update(verifier).digest('base64url');
-const ASKED = {
+const AUTHORIZATION_REQUEST = {
   client_id: DESKTOP,
   scope: `${SYNC} profile`,
   state: 'the state',
@@ -50,17 +50,17 @@ const ASKED = {
   keys_jwe: 'aa..bb.cc.dd',
 };
 
-type CommandsAnswer = {
+type CommandsResponse = {
   readonly index: number;
   readonly last: boolean;
   readonly messages: readonly { readonly index: number }[];
 };
-type Answer = Readonly<Record<string, unknown>> & { readonly status: number };
+type ApiResponse = Readonly<Record<string, unknown>> & { readonly status: number };
 async function post(
   path: string,
   body: object | URLSearchParams,
   headers: Record<string, string> = {},
-): Promise<Answer> {
+): Promise<ApiResponse> {
   const isForm = body instanceof URLSearchParams;
   const response = await fetch(url + path, {
     method: 'POST',
@@ -70,7 +70,8 @@ async function post(
   return { status: response.status, ...((await response.json()) as object) };
 }
 const get = async (path: string, headers: Record<string, string>) => (await fetch(url + path, { headers })).json();
-const codeOf = async (changes: object = {}) => (await client.authorize(sessionToken, { ...ASKED, ...changes })).code;
+const codeOf = async (changes: object = {}) =>
+  (await client.authorize(sessionToken, { ...AUTHORIZATION_REQUEST, ...changes })).code;
 const redemption = (code: string) => ({
   grant_type: 'authorization_code',
   client_id: DESKTOP,
@@ -163,7 +164,7 @@ test('a code expires after ten minutes or with its session', async () => {
 
 test('an unverified account gets no code', async () => {
   const fresh = await client.createAccount({ email: `new-${email}`, password: PASSWORD });
-  await expect(client.authorize(fresh.sessionToken, ASKED)).rejects.toMatchObject({ errno: 104 });
+  await expect(client.authorize(fresh.sessionToken, AUTHORIZATION_REQUEST)).rejects.toMatchObject({ errno: 104 });
 });
 
 test('a refresh token issues access tokens within its scope until it is revoked', async () => {
@@ -383,9 +384,9 @@ test('a large command queue is delivered over several responses', async () => {
   const message = { uid, deviceId, command: 'open', payload, sender: null, createdAt: accounts.fixture.clock.now };
   for (let sent = 0; sent < 40; sent += 1) await accounts.fixture.store.addDeviceCommand(message);
   const received = new Set<number>();
-  for (let answer: CommandsAnswer = { index: 0, last: false, messages: [] }; !answer.last; ) {
+  for (let answer: CommandsResponse = { index: 0, last: false, messages: [] }; !answer.last; ) {
     const path = `/v1/account/device/commands?index=${answer.index + 1}`;
-    answer = (await get(path, signedBy(sessionToken, 'GET', path))) as CommandsAnswer;
+    answer = (await get(path, signedBy(sessionToken, 'GET', path))) as CommandsResponse;
     for (const { index } of answer.messages) received.add(index);
   }
   expect(received.size).toBe(40);

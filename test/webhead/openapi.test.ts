@@ -15,7 +15,7 @@ test('the committed document is up to date (regenerate with npm run openapi)', a
 });
 
 test('every error is declared by a route or is a known exception', () => {
-  const told = new Set(routes.flatMap((route) => errorsOf(route)));
+  const declared = new Set(routes.flatMap((route) => errorsOf(route)));
   // These are returned independently of the route, or are unused but kept for clients.
   const elsewhere = [
     'NOT_FOUND',
@@ -25,8 +25,8 @@ test('every error is declared by a route or is a known exception', () => {
     'REQUEST_BLOCKED',
     'UNKNOWN_REFRESH_TOKEN',
   ];
-  const untold = Object.keys(SERVICE_ERRORS).filter((code) => ![...told, ...elsewhere].includes(code));
-  expect(untold).toEqual([]);
+  const undeclared = Object.keys(SERVICE_ERRORS).filter((code) => ![...declared, ...elsewhere].includes(code));
+  expect(undeclared).toEqual([]);
 });
 
 test('every route has a summary, a response schema and errors by status', () => {

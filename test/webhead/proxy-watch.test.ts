@@ -38,12 +38,12 @@ test.each([
 });
 
 /** Returns the warnings logged for a sequence of headers. */
-function toldOf(proxies: number, headers: readonly (string | undefined)[], clock = { now: 0 }) {
-  const told: object[] = [];
-  const log = { warn: (line: object) => told.push(line) } as unknown as Log;
-  const look = createProxyWatch({ proxies, log, now: () => clock.now });
-  for (const header of headers) look(header);
-  return told;
+function warningsFor(proxies: number, headers: readonly (string | undefined)[], clock = { now: 0 }) {
+  const warnings: object[] = [];
+  const log = { warn: (line: object) => warnings.push(line) } as unknown as Log;
+  const check = createProxyWatch({ proxies, log, now: () => clock.now });
+  for (const header of headers) check(header);
+  return warnings;
 }
 const visitors = (count: number, behind: string) =>
   Array.from({ length: count }, (_, index) => `203.0.113.${index}${behind}`);
@@ -54,11 +54,11 @@ test.each([
   ['a proxy where none is expected', 0, '', 1],
   ['one proxy where two are expected', 2, '', 1],
 ])('warns once an hour about %s', (_what, proxies, behind, seen) => {
-  expect(toldOf(proxies, visitors(200, behind))).toEqual([{ proxies, proxiesSeen: seen }]);
+  expect(warningsFor(proxies, visitors(200, behind))).toEqual([{ proxies, proxiesSeen: seen }]);
 });
 
 test('warns about a proxy that does not append the address', () => {
-  expect(toldOf(1, Array(10).fill(undefined))).toEqual([{ proxies: 1, proxiesSeen: 0 }]);
+  expect(warningsFor(1, Array(10).fill(undefined))).toEqual([{ proxies: 1, proxiesSeen: 0 }]);
 });
 
 test.each([
@@ -67,5 +67,5 @@ test.each([
   ['occasional forged headers', 1, [...visitors(9, ', 198.51.100.7'), '203.0.113.1', ...visitors(9, ', 198.51.100.7')]],
   ['proxies of the clients’ own networks', 1, Array(200).fill('10.1.2.3, 198.51.100.7')],
 ])('does not warn about %s', (_what, proxies, headers) => {
-  expect(toldOf(proxies, headers)).toEqual([]);
+  expect(warningsFor(proxies, headers)).toEqual([]);
 });

@@ -7,7 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { Agent } from 'undici';
-import { figures } from '../../app/platform/figures.ts';
+import { processMetrics } from '../../app/platform/figures.ts';
 import type { DeviceRecord } from '../../app/storage/records.ts';
 import { createPush } from '../../app/webhead/push.ts';
 import { SILENT } from '../support/store-fixture.ts';
@@ -144,12 +144,12 @@ test("an account's failures are all counted, and logged once a minute", async ()
   const uid = 'cc'.repeat(16);
   let refused = 0;
   const refusals = () => {
-    refused += figures.take()['pushes.refused'] ?? 0;
+    refused += processMetrics.take()['pushes.refused'] ?? 0;
     return refused;
   };
-  figures.take();
+  processMetrics.take();
   push.ping(Array.from({ length: 500 }, () => device({ uid })));
-  expect(figures.take()['pushes.dropped']).toBe(436);
+  expect(processMetrics.take()['pushes.dropped']).toBe(436);
   await until('64 refusals', () => refusals() === 64);
   expect(lines.map(({ text }) => text)).toEqual(['a push was dropped', 'a push service refused a message']);
   clock.now += 60_000;

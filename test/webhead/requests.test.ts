@@ -57,9 +57,9 @@ describe('the API', () => {
     ['POST', '/v1/account/login', {}, 400, 108],
     ['GET', '/v1/session/status', undefined, 401, 110],
   ] as const)('rejects %s %s with the expected status and errno', async (method, url, body, status, errno) => {
-    const answer = await call(method, url, { body });
-    expect(answer.status).toBe(status);
-    expect(answer.body).toMatchObject({
+    const response = await call(method, url, { body });
+    expect(response.status).toBe(status);
+    expect(response.body).toMatchObject({
       code: status,
       errno,
       error: expect.any(String),
@@ -171,8 +171,12 @@ describe('a signed request', () => {
     ['Hawk', 400, 999],
     [`Hawk id="${'a'.repeat(64)}", ts="x", nonce="a", mac="b"`, 400, 999],
   ])('with the header %j is rejected with %i', async (header, status, errno) => {
-    const answer = await call('GET', '/v1/session/status', header === '' ? {} : { headers: { authorization: header } });
-    expect([answer.status, answer.body.errno]).toEqual([status, errno]);
+    const response = await call(
+      'GET',
+      '/v1/session/status',
+      header === '' ? {} : { headers: { authorization: header } },
+    );
+    expect([response.status, response.body.errno]).toEqual([status, errno]);
   });
 
   test('is rejected under strict Hawk if stale or replayed', async () => {
@@ -184,16 +188,16 @@ describe('a signed request', () => {
         payload: { email: address(), authPW, preVerified: true },
       })
     ).json();
-    const ask = (header: string) =>
+    const send = (header: string) =>
       strict.app.inject({ method: 'GET', url: '/v1/session/status', headers: { authorization: header } });
     const header = authorization('/v1/session/status', 'GET', bySession(sessionToken));
-    expect((await ask(header)).statusCode).toBe(200);
-    expect((await ask(header)).json()).toMatchObject({ code: 401, errno: 115 });
+    expect((await send(header)).statusCode).toBe(200);
+    expect((await send(header)).json()).toMatchObject({ code: 401, errno: 115 });
     const late = authorization('/v1/session/status', 'GET', {
       ...bySession(sessionToken),
       changes: { timestamp: Math.floor(accounts.fixture.clock.now / 1000) - 61 },
     });
-    expect((await ask(late)).json()).toMatchObject({ code: 401, errno: 111 });
+    expect((await send(late)).json()).toMatchObject({ code: 401, errno: 111 });
     await strict.close();
   });
 });

@@ -6,7 +6,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../app/client/client.ts';
-import { accountOfAddress } from '../../app/storage/account-of-address.ts';
+import { findAccountByAddress } from '../../app/storage/account-of-address.ts';
 import { accountOf } from '../storage/records.ts';
 import { type AccountsService, startAccountsService } from '../support/accounts-service.ts';
 import { CONTEXT, PUBLIC_URL, proofOf } from '../support/store-fixture.ts';
@@ -32,16 +32,17 @@ describe.each(STORES)('with $name', ({ open }) => {
     return { status: statusCode, body: JSON.parse(body) };
   };
   /** Derives a stand-in authPW, salted with the address as clients do. */
-  const proven = (email: string, password: string) => createHash('sha256').update(`${email}:${password}`).digest('hex');
+  const authPwOf = (email: string, password: string) =>
+    createHash('sha256').update(`${email}:${password}`).digest('hex');
   const login = (email: string, password: string) =>
-    post('/v1/account/login', { email, authPW: proven(email, password) });
+    post('/v1/account/login', { email, authPW: authPwOf(email, password) });
   /** Signs in like a legacy client that sends no original address and follows every hint. */
   const signIn = async (email: string, password: string): Promise<number> => {
     const { status, body } = await login(email, password);
     return body.errno === 120 ? signIn(body.email, password) : (body.errno ?? status);
   };
   const signUp = (email = stored) =>
-    post('/v1/account/create', { email, authPW: proven(email, OLD), preVerified: true });
+    post('/v1/account/create', { email, authPW: authPwOf(email, OLD), preVerified: true });
   const mailedCode = () => {
     const mail = accounts.fixture.mails.findLast(({ kind }) => kind === 'reset-password');
     return mail !== undefined && 'code' in mail ? mail.code : '';
@@ -52,7 +53,7 @@ describe.each(STORES)('with $name', ({ open }) => {
     const verify = '/v1/password/forgot/verify_code';
     const codeProof = proofOf('passwordForgotToken', passwordForgotToken, 'POST', verify);
     const { accountResetToken } = (await post(verify, { code: mailedCode() }, codeProof.authorization)).body;
-    const body = { authPW: proven(salted, NEW) };
+    const body = { authPW: authPwOf(salted, NEW) };
     const payload = JSON.stringify(body);
     const resetProof = proofOf('accountResetToken', accountResetToken, 'POST', '/v1/account/reset', payload);
     expect((await post('/v1/account/reset', body, resetProof.authorization)).status).toBe(200);
@@ -63,12 +64,12 @@ describe.each(STORES)('with $name', ({ open }) => {
    */
   const change = async (email: string) => {
     const start = (spelling: string) =>
-      post('/v1/password/change/start', { email: spelling, oldAuthPW: proven(spelling, OLD) });
+      post('/v1/password/change/start', { email: spelling, oldAuthPW: authPwOf(spelling, OLD) });
     const refused = await start(email);
     const { body } = refused.body.errno === 120 ? await start(refused.body.email) : refused;
     const finish = '/v1/password/change/finish';
     const { authorization } = proofOf('passwordChangeToken', body.passwordChangeToken, 'POST', finish);
-    const set = { authPW: proven(email, NEW), wrapKb: '0'.repeat(64) };
+    const set = { authPW: authPwOf(email, NEW), wrapKb: '0'.repeat(64) };
     expect((await post(finish, set, authorization)).status).toBe(200);
   };
 
@@ -159,9 +160,9 @@ describe.each(STORES)('with $name', ({ open }) => {
   });
 
   describe('an address with a non-ASCII domain', () => {
-    const written = 'ana@b\u00fccher.example';
+    const unicode = 'ana@b\u00fccher.example';
     const encoded = 'ana@xn--bcher-kva.example';
-    const uidOf = async (email: string) => (await accountOfAddress(accounts.fixture.reader, email, CONTEXT))?.uid;
+    const uidOf = async (email: string) => (await findAccountByAddress(accounts.fixture.reader, email, CONTEXT))?.uid;
     /** Stores an account under its unconverted address, as earlier releases did. */
     const claim = async (number: number, email: string, verified: boolean) => {
       const account = accountOf(number, { email, normalizedEmail: email, verified });
@@ -172,34 +173,34 @@ describe.each(STORES)('with $name', ({ open }) => {
     };
 
     test('gets one account from concurrent sign-ups with both spellings', async () => {
-      const made = await Promise.all([signUp(written), signUp(encoded)]);
+      const made = await Promise.all([signUp(unicode), signUp(encoded)]);
       expect(made.map(({ status }) => status).sort()).toEqual([200, 400]);
-      expect(await signIn(written, OLD)).toBe(200);
+      expect(await signIn(unicode, OLD)).toBe(200);
       expect(await signIn(encoded, OLD)).toBe(200);
     });
 
-    test.each([written, encoded])('stored under %s is found and reserved for both spellings', async (key) => {
+    test.each([unicode, encoded])('stored under %s is found and reserved for both spellings', async (key) => {
       const uid = await claim(1, key, true);
-      expect([await uidOf(written), await uidOf(encoded)]).toEqual([uid, uid]);
-      for (const email of [written, encoded]) expect((await signUp(email)).body.errno).toBe(101);
+      expect([await uidOf(unicode), await uidOf(encoded)]).toEqual([uid, uid]);
+      for (const email of [unicode, encoded]) expect((await signUp(email)).body.errno).toBe(101);
     });
 
     test('has its unverified account replaced by exactly one concurrent sign-up', async () => {
-      await claim(1, written, false);
-      const made = await Promise.all([signUp(written), signUp(encoded)]);
+      await claim(1, unicode, false);
+      const made = await Promise.all([signUp(unicode), signUp(encoded)]);
       expect(made.map(({ status }) => status).sort()).toEqual([200, 400]);
-      expect(await uidOf(written)).toBe(made.find(({ status }) => status === 200)?.body.uid);
-      expect(await uidOf(encoded)).toBe(await uidOf(written));
+      expect(await uidOf(unicode)).toBe(made.find(({ status }) => status === 200)?.body.uid);
+      expect(await uidOf(encoded)).toBe(await uidOf(unicode));
     });
 
     test('resolves each spelling to its own account if both exist', async () => {
-      const uids = [await claim(1, written, true), await claim(2, encoded, true)];
-      expect([await uidOf(written), await uidOf(encoded)]).toEqual(uids);
+      const uids = [await claim(1, unicode, true), await claim(2, encoded, true)];
+      expect([await uidOf(unicode), await uidOf(encoded)]).toEqual(uids);
     });
 
     test.each([
-      [written, encoded],
-      [encoded, written],
+      [unicode, encoded],
+      [encoded, unicode],
       ['jose\u0301@example.org', 'jos\u00e9@example.org'],
     ])('a verified account under %s is not hidden by an unverified one under %s', async (own, other) => {
       const uid = await claim(1, own, true);
@@ -209,13 +210,13 @@ describe.each(STORES)('with $name', ({ open }) => {
     });
 
     test('keeps both accounts accessible after an older release creates a duplicate', async () => {
-      const { uid } = (await signUp(written)).body;
-      const again = await claim(2, written, true);
-      expect([await uidOf(written), await uidOf(encoded)]).toEqual([again, uid]);
+      const { uid } = (await signUp(unicode)).body;
+      const again = await claim(2, unicode, true);
+      expect([await uidOf(unicode), await uidOf(encoded)]).toEqual([again, uid]);
       // The request of a client that typed the other spelling and followed the hint.
-      const told = { email: written, originalLoginEmail: encoded, authPW: proven(written, OLD) };
-      expect(await login(encoded, OLD)).toMatchObject({ body: { errno: 120, email: written } });
-      expect(await post('/v1/account/login', told)).toMatchObject({ status: 200, body: { uid } });
+      const retry = { email: unicode, originalLoginEmail: encoded, authPW: authPwOf(unicode, OLD) };
+      expect(await login(encoded, OLD)).toMatchObject({ body: { errno: 120, email: unicode } });
+      expect(await post('/v1/account/login', retry)).toMatchObject({ status: 200, body: { uid } });
     });
   });
 });

@@ -8,18 +8,18 @@ import {
 } from '@aws-sdk/client-cloudformation';
 import { bounded } from '../../app/operator/aws.ts';
 import type { AssembledStack } from '../../operator/assembly.ts';
-import { isAbsent } from '../../operator/deployed-stack.ts';
+import { isStackNotFound } from '../../operator/deployed-stack.ts';
 import { removeGuardDuty } from './guardduty.ts';
 
 /** Deletions are retried, because a resource that is still in use may be released shortly afterwards. */
 const ATTEMPTS_MAX = 3;
 const POLL_MS = 5_000;
 /** If a deletion has not started by then, CloudFormation has canceled it. */
-const BEGIN_MS_MAX = 30_000;
+const START_TIMEOUT_MS = 30_000;
 /** OpenSearch domains and images are the slowest to delete, at about 30 minutes. */
-const STACK_MS_MAX = 3_600_000;
+const DELETE_TIMEOUT_MS = 3_600_000;
 
-interface Deletion {
+interface DeleteOptions {
   readonly stacks: readonly AssembledStack[];
   readonly log: (line: string) => void;
   readonly sleep: (ms: number) => Promise<void>;
@@ -43,7 +43,7 @@ interface Progress {
  * Deletes stacks in reverse dependency order, independent stacks in parallel.
  * @returns the names of the stacks that were not deleted. The reasons are logged.
  */
-export async function deleteStacks({ stacks, log, sleep, now }: Deletion): Promise<readonly string[]> {
+export async function deleteStacks({ stacks, log, sleep, now }: DeleteOptions): Promise<readonly string[]> {
   const clients = new Map(stacks.map(({ region }) => [region, new CloudFormationClient({ region })]));
   const all: Progress[] = stacks.map((stack) => ({
     stack,
@@ -60,14 +60,14 @@ export async function deleteStacks({ stacks, log, sleep, now }: Deletion): Promi
   };
   try {
     for (;;) {
-      const goneBefore = countDeleted(all);
-      const startable = all.filter((one) => one.state === 'waiting' && isFree(one, all));
-      await Promise.all(startable.map((one) => start(one, clientOf(one), { log, now, sleep })));
-      const going = all.filter(({ state }) => state === 'going');
-      if (startable.length === 0 && going.length === 0) break;
-      await Promise.all(going.map((one) => poll(one, clientOf(one), { log, now })));
+      const deletedBefore = countDeleted(all);
+      const startable = all.filter((progress) => progress.state === 'waiting' && hasNoDependents(progress, all));
+      await Promise.all(startable.map((progress) => start(progress, clientOf(progress), { log, now, sleep })));
+      const deleting = all.filter(({ state }) => state === 'going');
+      if (startable.length === 0 && deleting.length === 0) break;
+      await Promise.all(deleting.map((progress) => poll(progress, clientOf(progress), { log, now })));
       // Skip the delay after a deletion, which may have unblocked other stacks.
-      if (countDeleted(all) === goneBefore) await sleep(POLL_MS);
+      if (countDeleted(all) === deletedBefore) await sleep(POLL_MS);
     }
   } finally {
     for (const client of clients.values()) client.destroy();
@@ -77,7 +77,7 @@ export async function deleteStacks({ stacks, log, sleep, now }: Deletion): Promi
   return all.filter(({ state }) => state !== 'gone').map(({ stack }) => stack.name);
 }
 
-function isFree({ stack: { name } }: Progress, all: readonly Progress[]): boolean {
+function hasNoDependents({ stack: { name } }: Progress, all: readonly Progress[]): boolean {
   return all.every(({ stack, state }) => state === 'gone' || !stack.dependencies.includes(name));
 }
 
@@ -85,66 +85,66 @@ function countDeleted(all: readonly Progress[]): number {
   return all.filter(({ state }) => state === 'gone').length;
 }
 
-type LogOptions = Pick<Deletion, 'log' | 'now'>;
+type LogOptions = Pick<DeleteOptions, 'log' | 'now'>;
 
 async function start(
-  one: Progress,
+  progress: Progress,
   client: CloudFormationClient,
-  { log, now, sleep }: LogOptions & Pick<Deletion, 'sleep'>,
+  { log, now, sleep }: LogOptions & Pick<DeleteOptions, 'sleep'>,
 ): Promise<void> {
-  const { name } = one.stack;
+  const { name } = progress.stack;
   const found = await describe(client, name);
   if (found === undefined) {
-    one.state = 'gone';
+    progress.state = 'gone';
     log(`${name}: does not exist`);
     return;
   }
-  if (one.attempts === 0) one.askedAt = now();
-  await removeGuardDuty(one.stack, { cloudFormation: client, log, sleep });
-  one.arn = found.arn;
-  one.askedAgainAt = now();
-  one.attempts += 1;
-  one.state = 'going';
+  if (progress.attempts === 0) progress.askedAt = now();
+  await removeGuardDuty(progress.stack, { cloudFormation: client, log, sleep });
+  progress.arn = found.arn;
+  progress.askedAgainAt = now();
+  progress.attempts += 1;
+  progress.state = 'going';
   try {
     await client.send(new DeleteStackCommand({ StackName: found.arn }), bounded());
     log(`${name}: deleting`);
   } catch (error) {
-    refuse(one, log, error instanceof Error ? error.message : String(error));
+    recordFailure(progress, log, error instanceof Error ? error.message : String(error));
   }
 }
 
-async function poll(one: Progress, client: CloudFormationClient, { log, now }: LogOptions): Promise<void> {
-  if (one.state !== 'going') return;
-  const { name } = one.stack;
-  const found = await describe(client, one.arn ?? name);
-  const seconds = Math.round((now() - one.askedAt) / 1000);
+async function poll(progress: Progress, client: CloudFormationClient, { log, now }: LogOptions): Promise<void> {
+  if (progress.state !== 'going') return;
+  const { name } = progress.stack;
+  const found = await describe(client, progress.arn ?? name);
+  const seconds = Math.round((now() - progress.askedAt) / 1000);
   if (found === undefined || found.status === 'DELETE_COMPLETE') {
-    one.state = 'gone';
+    progress.state = 'gone';
     log(`${name}: deleted after ${seconds} s`);
   } else if (found.status === 'DELETE_FAILED') {
-    refuse(one, log, await reasonOf(client, found));
-  } else if (!found.status.startsWith('DELETE_') && now() - one.askedAgainAt > BEGIN_MS_MAX) {
+    recordFailure(progress, log, await reasonOf(client, found));
+  } else if (!found.status.startsWith('DELETE_') && now() - progress.askedAgainAt > START_TIMEOUT_MS) {
     // CloudFormation accepts the request, then cancels it if another stack imports one of the exports.
-    refuse(one, log, found.reason || `it is still ${found.status}`);
-  } else if (now() - one.askedAt > STACK_MS_MAX) {
-    one.state = 'left';
+    recordFailure(progress, log, found.reason || `it is still ${found.status}`);
+  } else if (now() - progress.askedAt > DELETE_TIMEOUT_MS) {
+    progress.state = 'left';
     log(`${name}: not deleted, still ${found.status} after ${seconds} s`);
   }
 }
 
-function refuse(one: Progress, tell: Deletion['log'], reason: string): void {
-  one.state = one.attempts < ATTEMPTS_MAX ? 'waiting' : 'left';
-  tell(`${one.stack.name}: deletion failed, ${one.state === 'left' ? 'giving up' : 'retrying'}: ${reason}`);
+function recordFailure(progress: Progress, log: DeleteOptions['log'], reason: string): void {
+  progress.state = progress.attempts < ATTEMPTS_MAX ? 'waiting' : 'left';
+  log(`${progress.stack.name}: deletion failed, ${progress.state === 'left' ? 'giving up' : 'retrying'}: ${reason}`);
 }
 
-interface Found {
+interface StackStatus {
   readonly arn: string;
   readonly status: string;
   readonly reason: string;
 }
 
 /** @returns undefined when there is no such stack. */
-async function describe(client: CloudFormationClient, name: string): Promise<Found | undefined> {
+async function describe(client: CloudFormationClient, name: string): Promise<StackStatus | undefined> {
   try {
     const { Stacks: [stack] = [] } = await client.send(new DescribeStacksCommand({ StackName: name }), bounded());
     if (stack === undefined) return undefined;
@@ -154,13 +154,13 @@ async function describe(client: CloudFormationClient, name: string): Promise<Fou
       reason: stack.StackStatusReason ?? '',
     };
   } catch (error) {
-    if (isAbsent(error)) return undefined;
+    if (isStackNotFound(error)) return undefined;
     throw error;
   }
 }
 
 /** Returns the first failure of the latest attempt. Later failures are consequences of it. */
-async function reasonOf(client: CloudFormationClient, { arn, reason }: Found): Promise<string> {
+async function reasonOf(client: CloudFormationClient, { arn, reason }: StackStatus): Promise<string> {
   const { StackEvents: events = [] } = await client.send(new DescribeStackEventsCommand({ StackName: arn }), bounded());
   const begun = events.findIndex(
     ({ ResourceStatus: status, PhysicalResourceId: id }) => status === 'DELETE_IN_PROGRESS' && id === arn,

@@ -11,7 +11,7 @@ import { findGuardDuty } from '../../operator/guardduty.ts';
 const ENDPOINT_POLLS_MAX = 120;
 const POLL_MS = 5_000;
 
-interface Removal {
+interface CleanupDeps {
   readonly cloudFormation: CloudFormationClient;
   readonly log: (line: string) => void;
   readonly sleep: (ms: number) => Promise<void>;
@@ -21,7 +21,10 @@ interface Removal {
  * Does nothing for a stack without a VPC. Errors are only logged, because the stack deletion then reports what is
  * blocked.
  */
-export async function removeGuardDuty(stack: AssembledStack, { cloudFormation, log, sleep }: Removal): Promise<void> {
+export async function removeGuardDuty(
+  stack: AssembledStack,
+  { cloudFormation, log, sleep }: CleanupDeps,
+): Promise<void> {
   const networks = resourcesOf([stack], 'AWS::EC2::VPC');
   if (networks.length === 0) return;
   try {
@@ -41,7 +44,7 @@ export async function removeGuardDuty(stack: AssembledStack, { cloudFormation, l
 async function removeFrom(
   client: EC2Client,
   vpcId: string,
-  { log, sleep }: Omit<Removal, 'cloudFormation'>,
+  { log, sleep }: Omit<CleanupDeps, 'cloudFormation'>,
 ): Promise<void> {
   const { endpointIds, groupIds } = await findGuardDuty(client, vpcId);
   if (endpointIds.length > 0) {

@@ -3,14 +3,14 @@
 import { CloudWatchLogsClient, DeleteLogGroupCommand } from '@aws-sdk/client-cloudwatch-logs';
 import { awsErrorText, bounded, using } from '../../app/operator/aws.ts';
 import type { AssembledStack } from '../../operator/assembly.ts';
-import { logGroupNames, standingLogGroups } from '../../operator/log-groups.ts';
+import { existingLogGroups, logGroupNames } from '../../operator/log-groups.ts';
 
 /** Call only after the stacks are deleted. Any log group left under their names would block the next deploy. */
 export async function removeLogGroups(stacks: readonly AssembledStack[], log: (line: string) => void): Promise<void> {
   for (const region of new Set(stacks.map((stack) => stack.region))) {
     await using(new CloudWatchLogsClient({ region }), async (client) => {
       for (const name of logGroupNames(stacks.filter((stack) => stack.region === region))) {
-        for (const logGroupName of await standingLogGroups(client, name)) {
+        for (const logGroupName of await existingLogGroups(client, name)) {
           await client.send(new DeleteLogGroupCommand({ logGroupName }), bounded());
           log(`deleted recreated log group ${logGroupName} in ${region}`);
         }

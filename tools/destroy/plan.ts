@@ -2,14 +2,14 @@
 
 import {
   type AssembledStack,
+  asArray,
+  asObject,
   isRetained,
-  items,
   keyOf,
-  members,
   resourcesOf,
   type StackResource,
 } from '../../operator/assembly.ts';
-import { lostWith } from '../guard/stateful.ts';
+import { dataLostWith } from '../guard/stateful.ts';
 
 /** Returns the reason that the environment cannot be deleted, or undefined if it can. */
 export function protectionText(stacks: readonly AssembledStack[]): string | undefined {
@@ -22,46 +22,46 @@ export function protectionText(stacks: readonly AssembledStack[]): string | unde
 export function lostResources(stacks: readonly AssembledStack[]): readonly string[] {
   const gone = resourcesOf(stacks).filter(({ resource }) => !isRetained(resource));
   return [...Map.groupBy(gone, ({ resource }) => resource.Type)]
-    .flatMap(([type, places]) => {
-      const lost = lostWith(type);
-      return lost === undefined ? [] : [`${places.length} x ${type}: ${lost}`];
+    .flatMap(([type, entries]) => {
+      const lost = dataLostWith(type);
+      return lost === undefined ? [] : [`${entries.length} x ${type}: ${lost}`];
     })
     .sort((left, right) => (left.replace(/^\d+ x /, '') < right.replace(/^\d+ x /, '') ? -1 : 1));
 }
 
 /** Returns one line per resource that survives or blocks the deletion. */
 export function retainedResources(stacks: readonly AssembledStack[]): readonly string[] {
-  const lines = resourcesOf(stacks).flatMap((place) => {
-    if (isRetained(place.resource)) return [`${keyOf(place)} (${place.resource.Type}): retained`];
-    return (REMAINS[place.resource.Type] ?? (() => []))(place);
+  const lines = resourcesOf(stacks).flatMap((entry) => {
+    if (isRetained(entry.resource)) return [`${keyOf(entry)} (${entry.resource.Type}): retained`];
+    return (LEFTOVERS[entry.resource.Type] ?? (() => []))(entry);
   });
   return [...new Set(lines), "the CDK bootstrap stack and the releases in its bucket: 'cdk gc' removes old ones"];
 }
 
 /** Leftovers by resource type, for resources that are deleted with their stack. */
-const REMAINS: Readonly<Record<string, (place: StackResource) => readonly string[]>> = {
-  'AWS::KMS::Key': (place) => [
-    `${keyOf(place)} (AWS::KMS::Key): can be restored for ${place.resource.Properties?.['PendingWindowInDays'] ?? 30} days`,
+const LEFTOVERS: Readonly<Record<string, (entry: StackResource) => readonly string[]>> = {
+  'AWS::KMS::Key': (entry) => [
+    `${keyOf(entry)} (AWS::KMS::Key): can be restored for ${entry.resource.Properties?.['PendingWindowInDays'] ?? 30} days`,
   ],
-  'AWS::S3::Bucket': (place) => [
-    `${keyOf(place)} (AWS::S3::Bucket): cannot be deleted while it contains objects, so empty it first`,
+  'AWS::S3::Bucket': (entry) => [
+    `${keyOf(entry)} (AWS::S3::Bucket): cannot be deleted while it contains objects, so empty it first`,
   ],
-  'AWS::Backup::BackupVault': (place) => [
-    `${keyOf(place)} (AWS::Backup::BackupVault): cannot be deleted while it contains backups`,
+  'AWS::Backup::BackupVault': (entry) => [
+    `${keyOf(entry)} (AWS::Backup::BackupVault): cannot be deleted while it contains backups`,
   ],
-  'AWS::ImageBuilder::Image': (place) =>
-    'DeletionSettings' in (place.resource.Properties ?? {})
+  'AWS::ImageBuilder::Image': (entry) =>
+    'DeletionSettings' in (entry.resource.Properties ?? {})
       ? []
-      : [`${keyOf(place)} (AWS::ImageBuilder::Image): its AMI and snapshot remain`],
+      : [`${keyOf(entry)} (AWS::ImageBuilder::Image): its AMI and snapshot remain`],
   'AWS::ImageBuilder::DistributionConfiguration': ({ stack, resource }) =>
-    items(resource.Properties?.['Distributions']).flatMap((distribution) =>
-      items(members(distribution)['SsmParameterConfigurations']).map(
-        (parameter) => `parameter ${members(parameter)['ParameterName']} in ${stack.region}: refers to a deleted AMI`,
+    asArray(resource.Properties?.['Distributions']).flatMap((distribution) =>
+      asArray(asObject(distribution)['SsmParameterConfigurations']).map(
+        (parameter) => `parameter ${asObject(parameter)['ParameterName']} in ${stack.region}: refers to a deleted AMI`,
       ),
     ),
   'AWS::CertificateManager::Certificate': ({ resource }) =>
-    items(resource.Properties?.['DomainValidationOptions'])
-      .map(members)
+    asArray(resource.Properties?.['DomainValidationOptions'])
+      .map(asObject)
       .map(
         ({ DomainName: name, HostedZoneId: zone }) =>
           `the ACM validation CNAME for ${name}, in hosted zone ${typeof zone === 'string' ? zone : 'of that domain'}`,

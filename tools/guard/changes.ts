@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { fullDiff, type ResourceDifference, ResourceImpact } from '@aws-cdk/cloudformation-diff';
 import type { Resource, Template } from '../../operator/assembly.ts';
-import { fixedProperties, lostWith } from './stateful.ts';
+import { dataLostWith, immutableProperties } from './stateful.ts';
 
 /** Templates by stack name. */
 export type Templates = ReadonlyMap<string, Template>;
@@ -43,7 +43,7 @@ export interface Changes {
 export const RETAINED_TEXT =
   'It stays in the account with its data, is billed until you delete it, and its name may conflict with a later deploy.';
 
-const NOTHING: Template = { Resources: {} };
+const EMPTY_TEMPLATE: Template = { Resources: {} };
 const FATES: Partial<Record<ResourceImpact, Loss['fate']>> = {
   [ResourceImpact.WILL_REPLACE]: 'is replaced',
   [ResourceImpact.MAY_REPLACE]: 'may be replaced',
@@ -74,7 +74,7 @@ function compareStack(
 ) {
   // Most stacks are unchanged, and a full diff is slow.
   if (isDeepStrictEqual(before, after)) return { losses: [], summary: undefined };
-  const diff = fullDiff(before ?? NOTHING, after ?? NOTHING);
+  const diff = fullDiff(before ?? EMPTY_TEMPLATE, after ?? EMPTY_TEMPLATE);
   const changes = Object.entries(diff.resources.changes).filter(([, { isDifferent }]) => isDifferent);
   const added = changes.filter(([, { isAddition }]) => isAddition);
   const losses = changes.flatMap(([id, change]) => {
@@ -114,13 +114,13 @@ function lossOf(
 ): Loss | undefined {
   const type = change.oldResourceType ?? '';
   const replacing = replacingProperties(type, change);
-  const lost = replacing.length > 0 && staysReadable(type, change) ? undefined : lostWith(type);
+  const lost = replacing.length > 0 && staysReadable(type, change) ? undefined : dataLostWith(type);
   const droppedPolicies = lost === undefined ? [] : droppedRetainPolicies(change);
   const fate = fateOf(change, replacing) ?? (droppedPolicies.length > 0 ? 'is retained no more' : undefined);
   if (fate === undefined) return undefined;
   const because = [...replacing, ...droppedPolicies];
-  const movedTo = change.isRemoval ? sameResource(change, added) : undefined;
-  const isRetained = lost !== undefined && isKept(fate, change);
+  const movedTo = change.isRemoval ? findRenamedResource(change, added) : undefined;
+  const isRetained = lost !== undefined && isOrphaned(fate, change);
   return {
     resource: `${stack}/${id}`,
     type,
@@ -132,7 +132,7 @@ function lossOf(
   };
 }
 
-function isKept(fate: Loss['fate'], { newValue }: ResourceDifference): boolean {
+function isOrphaned(fate: Loss['fate'], { newValue }: ResourceDifference): boolean {
   return fate === 'is left behind' || (fate === 'is replaced' && newValue?.['UpdateReplacePolicy'] === 'Retain');
 }
 
@@ -152,7 +152,8 @@ function replacingProperties(type: string, { isUpdate, propertyUpdates }: Resour
   return Object.entries(propertyUpdates)
     .filter(([name, { changeImpact, isDifferent }]) => {
       return (
-        (changeImpact !== undefined && changeImpact in FATES) || (isDifferent && fixedProperties(type).includes(name))
+        (changeImpact !== undefined && changeImpact in FATES) ||
+        (isDifferent && immutableProperties(type).includes(name))
       );
     })
     .map(([name]) => name);
@@ -167,12 +168,12 @@ function droppedRetainPolicies({ isUpdate, oldValue, newValue }: ResourceDiffere
 }
 
 /** Guesses a rename: an added resource with identical properties, or the only added resource of that type. */
-function sameResource(
+function findRenamedResource(
   { oldResourceType, oldProperties }: ResourceDifference,
   added: readonly (readonly [string, ResourceDifference])[],
 ): string | undefined {
   const candidates = added.filter(([, { newResourceType }]) => newResourceType === oldResourceType);
-  const written = JSON.stringify(oldProperties);
-  const equal = candidates.find(([, { newProperties }]) => JSON.stringify(newProperties) === written);
+  const serialized = JSON.stringify(oldProperties);
+  const equal = candidates.find(([, { newProperties }]) => JSON.stringify(newProperties) === serialized);
   return (equal ?? (candidates.length === 1 ? candidates[0] : undefined))?.[0];
 }

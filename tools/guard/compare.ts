@@ -8,14 +8,14 @@ import { type Changes, compareTemplates, type StackSummary, type Templates } fro
 import { refusedExports } from './exports-in-use.ts';
 import { refusedProperties } from './fixed-properties.ts';
 import type { Refusal } from './refusal.ts';
-import { refusedRingChanges } from './ring-members.ts';
+import { refusedCassandraChanges } from './ring-members.ts';
 import { asSnapshot, type Snapshots } from './snapshot.ts';
 import { requireFreshSnapshots } from './stale-base.ts';
-import { lostWith } from './stateful.ts';
+import { dataLostWith } from './stateful.ts';
 import { refusedNames } from './taken-names.ts';
-import { environmentOf, isSameStack, stacksBefore, type TwoTimes, timesOfEnvironment } from './two-times.ts';
+import { type BeforeAfter, environmentOf, filterByEnvironment, isSameStack, stacksBefore } from './two-times.ts';
 
-export interface Comparison extends TwoTimes {
+export interface Comparison extends BeforeAfter {
   readonly changes: Changes;
   readonly refusals: readonly Refusal[];
   /**
@@ -58,35 +58,35 @@ export function compareWithCommit(wanted: string | undefined, folder: string): C
   return { base, snapshots, comparison: compareStacks({ before: mixed, after }, { ...accepted, neverDeployed: [] }) };
 }
 
-export function compareStacks({ before, after }: TwoTimes, accepted: Accepted = NOTHING_ACCEPTED): Comparison {
+export function compareStacks({ before, after }: BeforeAfter, accepted: Accepted = NOTHING_ACCEPTED): Comparison {
   const deployed = before.filter((stack) => !accepted.neverDeployed.includes(environmentOf(stack)));
   const accounts = new Map(after.map((stack) => [environmentOf(stack), stack.account]));
   const abandoned = deployed.filter((stack) => (accounts.get(environmentOf(stack)) ?? stack.account) !== stack.account);
-  const times = { before: deployed.filter((stack) => !abandoned.includes(stack)), after };
-  const { losses, stacks } = compareTemplates(templatesOf(times.before), templatesOf(after));
-  const changes = { losses, stacks: [...stacks, ...changedOutsideResources(times, stacks)] };
+  const stackSets = { before: deployed.filter((stack) => !abandoned.includes(stack)), after };
+  const { losses, stacks } = compareTemplates(templatesOf(stackSets.before), templatesOf(after));
+  const changes = { losses, stacks: [...stacks, ...changedOutsideResources(stackSets, stacks)] };
   const refusals = [
     ...abandoned.flatMap((stack) => refusedMove(stack, accounts.get(environmentOf(stack)) ?? '')),
-    ...(stacks.length === 0 ? [] : findRefusals(times, changes)),
+    ...(stacks.length === 0 ? [] : findRefusals(stackSets, changes)),
   ].map(
     (refusal): Refusal => (accepted.resources.includes(refusal.resource) ? { ...refusal, isAccepted: true } : refusal),
   );
-  return { ...times, changes, refusals, abandoned, accepted };
+  return { ...stackSets, changes, refusals, abandoned, accepted };
 }
 
-function findRefusals(times: TwoTimes, { losses }: Changes): readonly Refusal[] {
-  const environments = [...new Set(times.before.map(environmentOf))];
+function findRefusals(stackSets: BeforeAfter, { losses }: Changes): readonly Refusal[] {
+  const environments = [...new Set(stackSets.before.map(environmentOf))];
   return [
-    ...refusedProperties(times),
-    ...refusedNames(times, losses),
-    ...refusedExports(times, losses),
-    ...environments.flatMap((name) => refusedRingChanges(timesOfEnvironment(times, name))),
+    ...refusedProperties(stackSets),
+    ...refusedNames(stackSets, losses),
+    ...refusedExports(stackSets, losses),
+    ...environments.flatMap((name) => refusedCassandraChanges(filterByEnvironment(stackSets, name))),
   ];
 }
 
 /** Rejects moving a stack to another account, unless the stack is stateless. */
 function refusedMove(stack: AssembledStack, account: string): readonly Refusal[] {
-  if (resourcesOf([stack]).every(({ resource }) => lostWith(resource.Type) === undefined)) return [];
+  if (resourcesOf([stack]).every(({ resource }) => dataLostWith(resource.Type) === undefined)) return [];
   return [
     {
       resource: stack.name,
@@ -99,7 +99,10 @@ function refusedMove(stack: AssembledStack, account: string): readonly Refusal[]
 }
 
 /** Stacks that need a deploy although the CDK's diff is empty: for example, only their tags differ. */
-function changedOutsideResources({ before, after }: TwoTimes, known: readonly StackSummary[]): readonly StackSummary[] {
+function changedOutsideResources(
+  { before, after }: BeforeAfter,
+  known: readonly StackSummary[],
+): readonly StackSummary[] {
   const old = new Map(before.map((stack) => [stack.name, stack]));
   return after
     .filter((stack) => !known.some((one) => one.stack === stack.name) && !isSameStack(old.get(stack.name), stack))

@@ -2,7 +2,7 @@
 
 import type { AssembledStack } from '../../operator/assembly.ts';
 import { type References, readReferences } from './stack-references.ts';
-import { isSameStack, type TwoTimes } from './two-times.ts';
+import { type BeforeAfter, isSameStack } from './two-times.ts';
 
 type ByStack = ReadonlyMap<string, References>;
 
@@ -14,26 +14,29 @@ export interface Wave {
 
 /**
  * Schedules deploys as early and deletions as late as possible, so that resources still in use are removed last.
- * @param times the stacks of one environment.
+ * @param stackSets the stacks of one environment.
  * @returns undefined if the dependencies are circular.
  */
-export function deployOrder(times: TwoTimes): readonly Wave[] | undefined {
-  const [before, after] = [readReferences(times.before), readReferences(times.after)];
-  const left = new Map(
-    [...times.after, ...times.before.filter(({ name }) => !after.has(name))]
+export function deployOrder(stackSets: BeforeAfter): readonly Wave[] | undefined {
+  const [before, after] = [readReferences(stackSets.before), readReferences(stackSets.after)];
+  const pending = new Map(
+    [...stackSets.after, ...stackSets.before.filter(({ name }) => !after.has(name))]
       .filter(({ name }) => !isSameStack(before.get(name)?.stack, after.get(name)?.stack))
       .map((stack) => [stack.name, stack]),
   );
-  const isLeft = (name: string) => left.has(name);
+  const isPending = (name: string) => pending.has(name);
   const waves: Wave[] = [];
-  while (left.size > 0) {
-    const free = [...left.values()].filter(({ name }) => {
-      return !usersOfGone(name, before, after).some(isLeft) && !newSources(name, before, after).some(isLeft);
+  while (pending.size > 0) {
+    const ready = [...pending.values()].filter(({ name }) => {
+      return (
+        !importersOfRemovedExports(name, before, after).some(isPending) &&
+        !pendingProducers(name, before, after).some(isPending)
+      );
     });
-    const deployed = free.filter(({ name }) => after.has(name));
-    const wave: Wave = deployed.length > 0 ? { act: 'deploy', stacks: deployed } : { act: 'delete', stacks: free };
+    const deployed = ready.filter(({ name }) => after.has(name));
+    const wave: Wave = deployed.length > 0 ? { act: 'deploy', stacks: deployed } : { act: 'delete', stacks: ready };
     if (wave.stacks.length === 0) return undefined;
-    for (const { name } of wave.stacks) left.delete(name);
+    for (const { name } of wave.stacks) pending.delete(name);
     waves.push(wave);
   }
   return waves;
@@ -47,13 +50,13 @@ export function commandsOf({ act, stacks }: Wave, all: readonly AssembledStack[]
 
 /** Returns AWS CLI commands that delete a stack, which also work after it is removed from the CDK app. */
 export function deletionCommands({ name, region, terminationProtection }: AssembledStack): readonly string[] {
-  const place = `--region ${region} --stack-name ${name}`;
+  const stackArgs = `--region ${region} --stack-name ${name}`;
   return [
     ...(terminationProtection
-      ? [`aws cloudformation update-termination-protection ${place} --no-enable-termination-protection`]
+      ? [`aws cloudformation update-termination-protection ${stackArgs} --no-enable-termination-protection`]
       : []),
-    `aws cloudformation delete-stack ${place}`,
-    `aws cloudformation wait stack-delete-complete ${place}`,
+    `aws cloudformation delete-stack ${stackArgs}`,
+    `aws cloudformation wait stack-delete-complete ${stackArgs}`,
   ];
 }
 
@@ -69,12 +72,12 @@ function selectors(stacks: readonly AssembledStack[], all: readonly AssembledSta
 }
 
 /** Lists the deployed stacks that import an export which this stack removes. */
-export function usersOfGone(name: string, before: ByStack, after: ByStack): readonly string[] {
+export function importersOfRemovedExports(name: string, before: ByStack, after: ByStack): readonly string[] {
   const old = before.get(name);
   if (old === undefined) return [];
   const kept = after.get(name)?.exports;
-  const gone = [...old.exports.keys()].filter((one) => kept?.has(one) !== true);
-  return importersOf(old, gone, before);
+  const removed = [...old.exports.keys()].filter((one) => kept?.has(one) !== true);
+  return importersOf(old, removed, before);
 }
 
 /** Lists the stacks that import any of the named exports. Exports are regional. */
@@ -87,7 +90,7 @@ export function importersOf({ stack }: References, names: readonly string[], all
 }
 
 /** Lists the stacks that must first deploy a new export or output that this stack uses. */
-function newSources(name: string, before: ByStack, after: ByStack): readonly string[] {
+function pendingProducers(name: string, before: ByStack, after: ByStack): readonly string[] {
   const next = after.get(name);
   if (next === undefined) return [];
   return [...after.values()]
@@ -97,8 +100,10 @@ function newSources(name: string, before: ByStack, after: ByStack): readonly str
       const isImported = (one: string) => next.imports.has(one) && old?.exports.has(one) !== true;
       const isRead = (one: string) =>
         next.reads.has(`${stack.name}/${one}`) && old?.stack.template.Outputs?.[one] === undefined;
-      const isNear = stack.region === next.stack.region;
-      return (isNear && [...exports.keys()].some(isImported)) || Object.keys(stack.template.Outputs ?? {}).some(isRead);
+      const isSameRegion = stack.region === next.stack.region;
+      return (
+        (isSameRegion && [...exports.keys()].some(isImported)) || Object.keys(stack.template.Outputs ?? {}).some(isRead)
+      );
     })
     .map(({ stack }) => stack.name);
 }

@@ -1,39 +1,39 @@
 /** Detects property changes that AWS rejects on an existing resource, even though its type supports updates. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { keyOf, members, type Properties, type TemplateValue } from '../../operator/assembly.ts';
+import { asObject, keyOf, type Properties, type TemplateValue } from '../../operator/assembly.ts';
 import type { Refusal } from './refusal.ts';
-import { fixedProperties } from './stateful.ts';
-import { type Pair, pairsOf, type TwoTimes } from './two-times.ts';
+import { immutableProperties } from './stateful.ts';
+import { type BeforeAfter, pairsOf, type ResourcePair } from './two-times.ts';
 
 type Reason = Omit<Refusal, 'resource'>;
 
 /** Rules by resource type, based on the CloudFormation and service API documentation. */
-const RULES: Readonly<Record<string, (pair: Pair) => readonly Reason[]>> = {
+const RULES: Readonly<Record<string, (pair: ResourcePair) => readonly Reason[]>> = {
   'AWS::EC2::Volume': (pair) => [
     ...shrinkingVolume(pair),
-    ...fixed(pair, {
+    ...immutableChanges(pair, {
       why: 'EC2 cannot change this property of an existing volume.',
       way: 'Keep the old value. A different value requires a new, empty volume with a new logical id.',
     }),
   ],
   'AWS::KMS::Key': (pair) =>
-    fixed(pair, {
+    immutableChanges(pair, {
       why: 'CloudFormation fails instead of replacing the key, which would make all data encrypted with it unreadable.',
       way: 'Keep the old value, and add a new key with a new logical id.',
     }),
   'AWS::OpenSearchService::Domain': (pair) => [...olderEngine(pair), ...encryptionSwitchedOff(pair)],
 };
 
-export function refusedProperties(times: TwoTimes): readonly Refusal[] {
-  return pairsOf(times, ...Object.keys(RULES))
+export function refusedProperties(stackSets: BeforeAfter): readonly Refusal[] {
+  return pairsOf(stackSets, ...Object.keys(RULES))
     .filter(({ former, resource }) => !isDeepStrictEqual(former, resource))
     .flatMap((pair) =>
       (RULES[pair.resource.Type]?.(pair) ?? []).map((reason) => ({ resource: keyOf(pair), ...reason })),
     );
 }
 
-function shrinkingVolume({ former, old, now, stack }: Pair): readonly Reason[] {
+function shrinkingVolume({ former, old, now, stack }: ResourcePair): readonly Reason[] {
   const [from, to] = [old, now].map(({ Size: size }) => Number(size));
   if (from === undefined || to === undefined || !(to < from)) return [];
   // Recreating the environment is an option only if the volume is not retained.
@@ -52,19 +52,19 @@ function shrinkingVolume({ former, old, now, stack }: Pair): readonly Reason[] {
   ];
 }
 
-function fixed(
-  { resource, old, now }: Pair,
+function immutableChanges(
+  { resource, old, now }: ResourcePair,
   { why, way }: { readonly why: string; readonly way: string },
 ): readonly Reason[] {
-  return fixedProperties(resource.Type)
+  return immutableProperties(resource.Type)
     .filter((name) => !isDeepStrictEqual(old[name], now[name]))
     .map((name) => {
-      const [from, to] = [old, now].map((own) => shown(own[name]));
+      const [from, to] = [old, now].map((own) => formatValue(own[name]));
       return { what: `changes its ${name} from ${from} to ${to}`, why, way: [way] };
     });
 }
 
-function olderEngine({ resource, old, now }: Pair): readonly Reason[] {
+function olderEngine({ resource, old, now }: ResourcePair): readonly Reason[] {
   const [from, to] = [old, now].map(({ EngineVersion: version }) => String(version ?? ''));
   if (from === undefined || to === undefined || from === to) return [];
   const isOlder = from.localeCompare(to, 'en', { numeric: true }) > 0;
@@ -81,8 +81,8 @@ function olderEngine({ resource, old, now }: Pair): readonly Reason[] {
   ];
 }
 
-function encryptionSwitchedOff({ resource, old, now }: Pair): readonly Reason[] {
-  return fixedProperties(resource.Type)
+function encryptionSwitchedOff({ resource, old, now }: ResourcePair): readonly Reason[] {
+  return immutableProperties(resource.Type)
     .filter((name) => isEnabled(old, name) && !isEnabled(now, name))
     .map((name) => ({
       what: `disables ${name}`,
@@ -92,10 +92,10 @@ function encryptionSwitchedOff({ resource, old, now }: Pair): readonly Reason[] 
 }
 
 function isEnabled(properties: Properties, name: string): boolean {
-  return members(properties[name])['Enabled'] === true;
+  return asObject(properties[name])['Enabled'] === true;
 }
 
-function shown(value: TemplateValue | undefined): string {
+function formatValue(value: TemplateValue | undefined): string {
   if (value === undefined) return 'none';
   return typeof value === 'object' ? 'another resource' : String(value);
 }

@@ -7,21 +7,21 @@ import type { VolumeConfig } from '../../app/cassandra-node/configuration/volume
 import { NODE_TAG, VOLUME_TAG } from '../../lib/names.ts';
 import {
   type AssembledStack,
+  asObject,
   keyOf,
-  members,
   resourcesOf,
   type StackResource,
   tagOf,
 } from '../../operator/assembly.ts';
 import { scriptOf } from '../topology/user-data.ts';
 import type { Refusal } from './refusal.ts';
-import { environmentOf, type TwoTimes } from './two-times.ts';
+import { type BeforeAfter, environmentOf } from './two-times.ts';
 
 /**
  * Settings that a node records on its volume at first start and verifies at every restart. The type keeps this list
  * complete.
  */
-const FIXED_FOR_LIFE: Readonly<
+const IMMUTABLE_SETTINGS: Readonly<
   Record<Exclude<keyof VolumeConfig, 'RING_NODE_DATA_FOLDER' | 'RING_NODE_VOLUME'>, string>
 > = {
   RING_NODE_NAME: 'name',
@@ -30,7 +30,7 @@ const FIXED_FOR_LIFE: Readonly<
   RING_NODE_RACK: 'rack',
 };
 
-export interface RingMember {
+export interface TemplateNode {
   readonly name: string;
   /** Environment, region and name. */
   readonly key: string;
@@ -45,7 +45,7 @@ export interface RingMember {
  * Lists the stacks' Cassandra nodes. Reads templates directly, so it also works for commits that the topology model
  * cannot parse.
  */
-export function ringMembers(stacks: readonly AssembledStack[]): readonly RingMember[] {
+export function cassandraNodesIn(stacks: readonly AssembledStack[]): readonly TemplateNode[] {
   return resourcesOf(stacks, 'AWS::EC2::Volume').flatMap((volume) => {
     const { stack, resource } = volume;
     const name = tagOf(resource, NODE_TAG);
@@ -59,20 +59,20 @@ export function ringMembers(stacks: readonly AssembledStack[]): readonly RingMem
   });
 }
 
-function settingsOf({ resource }: StackResource): RingMember['settings'] {
-  const script = scriptOf(members(resource.Properties?.['LaunchTemplateData'])['UserData']) ?? '';
+function settingsOf({ resource }: StackResource): TemplateNode['settings'] {
+  const script = scriptOf(asObject(resource.Properties?.['LaunchTemplateData'])['UserData']) ?? '';
   return Object.fromEntries([...script.matchAll(/^([A-Z][A-Z0-9_]*)=(.*)$/gm)].map(([, name, value]) => [name, value]));
 }
 
-export interface RingChanges {
-  readonly added: readonly RingMember[];
-  readonly removed: readonly RingMember[];
-  readonly kept: readonly { readonly old: RingMember; readonly now: RingMember }[];
+export interface NodeChanges {
+  readonly added: readonly TemplateNode[];
+  readonly removed: readonly TemplateNode[];
+  readonly kept: readonly { readonly old: TemplateNode; readonly now: TemplateNode }[];
 }
 
-export function ringChanges({ before, after }: TwoTimes): RingChanges {
-  const old = new Map(ringMembers(before).map((member) => [member.key, member]));
-  const now = ringMembers(after);
+export function diffCassandraNodes({ before, after }: BeforeAfter): NodeChanges {
+  const old = new Map(cassandraNodesIn(before).map((member) => [member.key, member]));
+  const now = cassandraNodesIn(after);
   return {
     added: now.filter(({ key }) => !old.has(key)),
     removed: [...old.values()].filter(({ key }) => !now.some((member) => member.key === key)),
@@ -84,21 +84,21 @@ export function ringChanges({ before, after }: TwoTimes): RingChanges {
 }
 
 /** Positive when the node's data center gets more replicas. */
-export function replicasAdded({ old, now }: RingChanges['kept'][number]): number {
+export function replicasAdded({ old, now }: NodeChanges['kept'][number]): number {
   return Number(now.settings['RING_NODE_REPLICATION_FACTOR']) - Number(old.settings['RING_NODE_REPLICATION_FACTOR']);
 }
 
-/** @param times the stacks of one environment. @returns no findings if the entire environment is removed. */
-export function refusedRingChanges(times: TwoTimes): readonly Refusal[] {
-  if (times.after.length === 0) return [];
-  const changes = ringChanges(times);
+/** @param stackSets the stacks of one environment. @returns no findings if the entire environment is removed. */
+export function refusedCassandraChanges(stackSets: BeforeAfter): readonly Refusal[] {
+  if (stackSets.after.length === 0) return [];
+  const changes = diffCassandraNodes(stackSets);
   return [
     ...changes.removed.map((member) => removalRefusal(member, changes)),
     ...changes.kept.flatMap((pair) => [...identityRefusals(pair), ...replicationRefusals(pair)]),
   ];
 }
 
-function removalRefusal(member: RingMember, changes: RingChanges): Refusal {
+function removalRefusal(member: TemplateNode, changes: NodeChanges): Refusal {
   const environment = environmentOf(member.volume.stack);
   const refusal = {
     resource: keyOf(member.volume),
@@ -113,18 +113,18 @@ function removalRefusal(member: RingMember, changes: RingChanges): Refusal {
 }
 
 /** Explains why `ring remove` would fail and what to do instead. Returns undefined if it would succeed. */
-function removalObstacle({ settings, volume }: RingMember, { removed, kept }: RingChanges): string | undefined {
+function removalObstacle({ settings, volume }: TemplateNode, { removed, kept }: NodeChanges): string | undefined {
   if (removed.length > 1) {
     return 'Remove one node per change, since `ring remove` needs all other nodes healthy. For a region that is lost, see `ring remove --region` in docs/ring-operation.md.';
   }
-  const isInRack = ({ old }: RingChanges['kept'][number]) =>
+  const isInRack = ({ old }: NodeChanges['kept'][number]) =>
     old.volume.stack.region === volume.stack.region && old.settings['RING_NODE_RACK'] === settings['RING_NODE_RACK'];
   if (settings['RING_NODE_HOLDS'] === 'claims' || kept.some(isInRack)) return undefined;
   return '`ring remove` cannot remove the only node of a rack. First add another node to its zone in a separate change.';
 }
 
-function identityRefusals({ old, now }: RingChanges['kept'][number]): readonly Refusal[] {
-  return Object.entries(FIXED_FOR_LIFE)
+function identityRefusals({ old, now }: NodeChanges['kept'][number]): readonly Refusal[] {
+  return Object.entries(IMMUTABLE_SETTINGS)
     .filter(([setting]) => setting in old.settings && old.settings[setting] !== now.settings[setting])
     .map(([setting, label]) => ({
       resource: keyOf(now.launch ?? now.volume),
@@ -135,7 +135,7 @@ function identityRefusals({ old, now }: RingChanges['kept'][number]): readonly R
     }));
 }
 
-function replicationRefusals(pair: RingChanges['kept'][number]): readonly Refusal[] {
+function replicationRefusals(pair: NodeChanges['kept'][number]): readonly Refusal[] {
   const { old, now } = pair;
   const losesRows = old.settings['RING_NODE_HOLDS'] === 'everything' && now.settings['RING_NODE_HOLDS'] === 'claims';
   if (!losesRows && !(replicasAdded(pair) < 0)) return [];

@@ -1,6 +1,6 @@
 /** Extracts cross-stack references (exports, imports and output reads) from templates. */
 
-import { type AssembledStack, members, type TemplateValue } from '../../operator/assembly.ts';
+import { type AssembledStack, asObject, type TemplateValue } from '../../operator/assembly.ts';
 
 export interface References {
   readonly stack: AssembledStack;
@@ -23,7 +23,7 @@ function referencesOf(stack: AssembledStack): References {
   visit(stack.template as unknown as TemplateValue, (name, value) => {
     if (name === 'Fn::ImportValue') imports.add(String(value));
     if (name !== 'Fn::GetStackOutput') return;
-    const { StackName: other, OutputName: output } = members(value);
+    const { StackName: other, OutputName: output } = asObject(value);
     reads.add(`${other}/${output}`);
   });
   return { stack, exports: exportsOf(stack), imports, reads };
@@ -32,17 +32,17 @@ function referencesOf(stack: AssembledStack): References {
 function exportsOf({ template }: AssembledStack): References['exports'] {
   return new Map(
     Object.values(template.Outputs ?? {}).flatMap(({ Value: value, Export: exported }) => {
-      const name = members(exported)['Name'];
+      const name = asObject(exported)['Name'];
       return typeof name === 'string' ? [[name, value] as const] : [];
     }),
   );
 }
 
 /** Calls the callback for every field of every nested object. */
-function visit(value: TemplateValue, onMember: (name: string, value: TemplateValue) => void): void {
+function visit(value: TemplateValue, onField: (name: string, value: TemplateValue) => void): void {
   if (typeof value !== 'object' || value === null) return;
   for (const [name, inner] of Object.entries(value)) {
-    onMember(name, inner);
-    visit(inner, onMember);
+    onField(name, inner);
+    visit(inner, onField);
   }
 }

@@ -46,11 +46,11 @@ const STATEFUL: Readonly<Record<string, Stateful>> = {
 // above.
 
 /** Describes what is lost with a resource of this type, or returns undefined if the type is stateless. */
-export function lostWith(type: string): string | undefined {
+export function dataLostWith(type: string): string | undefined {
   return STATEFUL[type]?.lost;
 }
 
 /** Lists the properties that cannot change on an existing resource of this type. */
-export function fixedProperties(type: string): readonly string[] {
+export function immutableProperties(type: string): readonly string[] {
   return STATEFUL[type]?.fixed ?? [];
 }

@@ -15,13 +15,13 @@ import {
 import type { Templates } from './changes.ts';
 import { type StackSettings, stackSettingsOf } from './snapshot.ts';
 
-export interface TwoTimes {
+export interface BeforeAfter {
   readonly before: readonly AssembledStack[];
   readonly after: readonly AssembledStack[];
 }
 
 /** A resource together with its previous version. */
-export interface Pair extends StackResource {
+export interface ResourcePair extends StackResource {
   readonly former: Resource;
   /** The properties of `former`. */
   readonly old: Properties;
@@ -52,25 +52,25 @@ export function stacksBefore(
   return [...Map.groupBy(parts, environmentOf)].flatMap(([environment, own]) => {
     const ownTemplates = own.map(({ template }) => template);
     const account =
-      mostNamedAccount(ownTemplates) ??
+      mostFrequentAccount(ownTemplates) ??
       after.find((stack) => environmentOf(stack) === environment)?.account ??
       NO_ACCOUNT;
     // In older commits, the image-baking stacks and environments that retain data had termination protection.
     const terminationProtection =
       environment === RELEASES || ownTemplates.some(({ Resources: all }) => Object.values(all).some(isRetained));
     return own.map((part) => {
-      const today = after.find(({ name }) => name === part.name);
+      const current = after.find(({ name }) => name === part.name);
       const { layer } = part;
       const tags: StackSettings['tags'] =
         layer === undefined ? {} : { 'picl-idp:environment': environment, 'picl-idp:layer': layer };
-      const derived = { account, terminationProtection, tags, executionRoleArn: today?.executionRoleArn };
+      const derived = { account, terminationProtection, tags, executionRoleArn: current?.executionRoleArn };
       const settings = recorded.get(part.name) ?? derived;
-      return { ...part, ...settings, dependencies: today?.dependencies ?? [], bootstrap: today?.bootstrap };
+      return { ...part, ...settings, dependencies: current?.dependencies ?? [], bootstrap: current?.bootstrap };
     });
   });
 }
 
-function mostNamedAccount(templates: readonly Template[]): string | undefined {
+function mostFrequentAccount(templates: readonly Template[]): string | undefined {
   const named = [...JSON.stringify(templates).matchAll(ACCOUNTS)].map(([, account = NO_ACCOUNT]) => account);
   const [most] = [...Map.groupBy(named, (account) => account).values()].sort((a, b) => b.length - a.length);
   return most?.[0];
@@ -89,12 +89,12 @@ export function isSameStack(before: AssembledStack | undefined, after: Assembled
  * Lists the resources that exist before and after, optionally filtered by type. A changed type counts as a different
  * resource.
  */
-export function pairsOf({ before, after }: TwoTimes, ...types: readonly string[]): readonly Pair[] {
+export function pairsOf({ before, after }: BeforeAfter, ...types: readonly string[]): readonly ResourcePair[] {
   const all = resourcesByKey(before, ...types);
-  return resourcesOf(after, ...types).flatMap((place) => {
-    const former = all.get(keyOf(place))?.resource;
-    if (former?.Type !== place.resource.Type) return [];
-    return [{ ...place, former, old: former.Properties ?? {}, now: place.resource.Properties ?? {} }];
+  return resourcesOf(after, ...types).flatMap((entry) => {
+    const former = all.get(keyOf(entry))?.resource;
+    if (former?.Type !== entry.resource.Type) return [];
+    return [{ ...entry, former, old: former.Properties ?? {}, now: entry.resource.Properties ?? {} }];
   });
 }
 
@@ -104,7 +104,7 @@ export function environmentOf({ environment }: Pick<AssembledStack, 'environment
 }
 
 /** Filters both sides to one environment. @param name a result of `environmentOf`. */
-export function timesOfEnvironment({ before, after }: TwoTimes, name: string): TwoTimes {
+export function filterByEnvironment({ before, after }: BeforeAfter, name: string): BeforeAfter {
   const own = (stacks: readonly AssembledStack[]) => stacks.filter((stack) => environmentOf(stack) === name);
   return { before: own(before), after: own(after) };
 }

@@ -2,16 +2,16 @@
 
 import {
   type AssembledStack,
-  items,
-  members,
+  asArray,
+  asObject,
   type Properties,
   type Resource,
   type StackResource,
   type TemplateValue,
 } from '../../operator/assembly.ts';
-import type { Values } from '../topology/values.ts';
+import type { ValueResolver } from '../topology/values.ts';
 
-interface Name {
+interface UniqueConstraint {
   /** The label used in messages. */
   readonly called: string;
   /** The properties that together must be unique. */
@@ -24,8 +24,8 @@ interface Name {
   readonly isOverwritten?: true;
 }
 
-const name = (...of: readonly string[]): Name => ({ called: 'name', of });
-const overwritten = (called: string, property: string, isList = false): Name => ({
+const name = (...of: readonly string[]): UniqueConstraint => ({ called: 'name', of });
+const overwritten = (called: string, property: string, isList = false): UniqueConstraint => ({
   called,
   ...(isList ? { of: [], each: property } : { of: [property] }),
   isOverwritten: true,
@@ -35,7 +35,7 @@ const overwritten = (called: string, property: string, isList = false): Name => 
  * Based on the CloudFormation and service API documentation. The entries for policies, WAF and EC2's one-per-parent
  * resources were written from memory.
  */
-const NAMES: Readonly<Record<string, Name | readonly Name[]>> = {
+const CONSTRAINTS: Readonly<Record<string, UniqueConstraint | readonly UniqueConstraint[]>> = {
   'AWS::Backup::BackupVault': name('BackupVaultName'),
   'AWS::Budgets::Budget': name('Budget.BudgetName'),
   'AWS::CloudWatch::Alarm': name('AlarmName'),
@@ -92,43 +92,49 @@ const GLOBAL = ['AWS::Budgets::Budget', 'AWS::Route53::RecordSet', 'AWS::S3::Buc
 /** Snapshots mask release hashes, so two names that contain the mask may really differ. */
 const MASKED = '<hash>';
 
-export const NAMED_TYPES = Object.keys(NAMES);
+export const NAMED_TYPES = Object.keys(CONSTRAINTS);
 
 /** A unique name that a resource occupies in one account and region. */
-export interface TakenName extends Pick<Name, 'called' | 'isOverwritten'> {
+export interface TakenName extends Pick<UniqueConstraint, 'called' | 'isOverwritten'> {
   /** Equal for two resources that cannot coexist. */
   readonly key: string;
 }
 
 /** Whether a property is part of the unique key. If so, a replacement caused by changing it does not conflict. */
-export function isInName({ Type: type }: Resource, property: string): boolean {
-  return namesFor(type).some(({ of, each }) => of.includes(property) || each === property);
+export function isInUniqueKey({ Type: type }: Resource, property: string): boolean {
+  return constraintsFor(type).some(({ of, each }) => of.includes(property) || each === property);
 }
 
 /** Lists the unique names that a resource occupies, including those of a secret's replicas in other regions. */
-export function takenNames(place: StackResource, values: Values): readonly TakenName[] {
-  return namesFor(place.resource.Type).flatMap((one) => keysOf(one, place, values).map((key) => ({ ...one, key })));
+export function takenNames(entry: StackResource, values: ValueResolver): readonly TakenName[] {
+  return constraintsFor(entry.resource.Type).flatMap((one) =>
+    keysOf(one, entry, values).map((key) => ({ ...one, key })),
+  );
 }
 
-function namesFor(type: string): readonly Name[] {
-  const found = NAMES[type] ?? [];
+function constraintsFor(type: string): readonly UniqueConstraint[] {
+  const found = CONSTRAINTS[type] ?? [];
   return 'called' in found ? [found] : found;
 }
 
-function keysOf({ called, of, each, isGiven }: Name, place: StackResource, values: Values): readonly string[] {
-  const { stack, resource } = place;
+function keysOf(
+  { called, of, each, isGiven }: UniqueConstraint,
+  entry: StackResource,
+  values: ValueResolver,
+): readonly string[] {
+  const { stack, resource } = entry;
   const { Type: type, Properties: properties = {} } = resource;
   if (isGiven?.(properties) === false) return [];
   const parts = of.map((path) => {
-    const value = path.split('.').reduce<TemplateValue | undefined>((inner, key) => members(inner)[key], properties);
+    const value = path.split('.').reduce<TemplateValue | undefined>((inner, key) => asObject(inner)[key], properties);
     if (value !== undefined) return textOf(value, stack, values);
     return isOptional(path) ? '' : undefined;
   });
   // AWS generates a unique name if the template gives none.
   if (parts.includes(undefined)) return [];
-  const own = each === undefined ? [''] : items(properties[each]).map((item) => textOf(item, stack, values));
+  const own = each === undefined ? [''] : asArray(properties[each]).map((item) => textOf(item, stack, values));
   const texts = own.map((item) => [...parts, item].join(' ')).filter((text) => !text.includes(MASKED));
-  const copies = items(properties['ReplicaRegions']).map((copy) => String(members(copy)['Region']));
+  const copies = asArray(properties['ReplicaRegions']).map((copy) => String(asObject(copy)['Region']));
   const regions = GLOBAL.includes(type) ? ['all'] : [stack.region, ...copies];
   return regions.flatMap((region) => texts.map((text) => [type, called, stack.account, region, text].join(' ')));
 }
@@ -143,7 +149,7 @@ function ruleOf(side: 'Source' | 'Destination'): readonly string[] {
   return ['GroupId', 'IpProtocol', 'FromPort', 'ToPort', ...peers];
 }
 
-function textOf(value: TemplateValue, stack: AssembledStack, values: Values): string {
+function textOf(value: TemplateValue, stack: AssembledStack, values: ValueResolver): string {
   try {
     return values.text(value, stack);
   } catch (error) {

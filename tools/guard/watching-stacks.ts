@@ -3,10 +3,10 @@
 import type { AssembledStack } from '../../operator/assembly.ts';
 
 /** Resource types for alarms, notifications and health checks. */
-const WATCHING = /^AWS::(CloudWatch|SNS|Budgets)::|^AWS::Route53::HealthCheck$/;
+const MONITORING_TYPES = /^AWS::(CloudWatch|SNS|Budgets)::|^AWS::Route53::HealthCheck$/;
 
 /** Whether a stack has only monitoring resources and no exports. Deleting it loses only its SNS subscriptions. */
-export function onlyWatches({ template }: AssembledStack): boolean {
+export function isMonitoringOnly({ template }: AssembledStack): boolean {
   const isUsed = Object.values(template.Outputs ?? {}).some(({ Export: exported }) => exported !== undefined);
-  return !isUsed && Object.values(template.Resources).every(({ Type: type }) => WATCHING.test(type));
+  return !isUsed && Object.values(template.Resources).every(({ Type: type }) => MONITORING_TYPES.test(type));
 }

@@ -34,7 +34,7 @@ export async function describeAmi(ec2: EC2Client, id: string): Promise<Image | u
 }
 
 /** Compares an AMI with its recorded owner and content, and returns one message per mismatch. */
-export function amiFaults(
+export function findAmiErrors(
   image: Image | undefined,
   { kind, contentHash, owner }: ImageContent & { readonly owner: string },
 ): string[] {
@@ -49,5 +49,7 @@ export function amiFaults(
       tagOf(key),
     ]),
   ] as const;
-  return wanted.filter(([, must, is]) => must !== is).map(([what, must, is]) => `${what} must be ${must}, got ${is}`);
+  return wanted
+    .filter(([, expected, actual]) => expected !== actual)
+    .map(([what, expected, actual]) => `${what} must be ${expected}, got ${actual}`);
 }

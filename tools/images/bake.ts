@@ -16,11 +16,11 @@ import type { BakeLocation, ImageKind } from '../../regions/derived.ts';
 import { findBakedAmi, type ImageContent } from './amis.ts';
 
 /** Building, testing and distributing normally take about 30 minutes in total. */
-const BAKE_MS_MAX = 2 * 3_600_000;
+const BAKE_TIMEOUT_MS = 2 * 3_600_000;
 /** Terminal image states. */
-const ENDED = ['AVAILABLE', 'FAILED', 'CANCELLED', 'DEPRECATED', 'DELETED', 'DISABLED'];
+const TERMINAL_STATES = ['AVAILABLE', 'FAILED', 'CANCELLED', 'DEPRECATED', 'DELETED', 'DISABLED'];
 
-export interface BakeParts {
+export interface BakeDeps {
   readonly ec2Of: (region: string) => EC2Client;
   readonly imageBuilderOf: (region: string) => ImagebuilderClient;
   /** The interval between status checks. */
@@ -38,14 +38,14 @@ interface BakeOptions {
  * Bakes all missing images in parallel and waits for them.
  * @returns one error message per failed bake, prefixed with its region and kind.
  */
-export async function bakeImages(parts: BakeParts, { locations, contentHashes }: BakeOptions): Promise<string[]> {
+export async function bakeImages(deps: BakeDeps, { locations, contentHashes }: BakeOptions): Promise<string[]> {
   const jobs = locations.flatMap(({ account, region, kinds }) =>
     kinds.map((kind) => ({ account, region, kind, contentHash: contentHashes[kind] })),
   );
-  const ended = await Promise.allSettled(jobs.map((job) => bakeImage(parts, job)));
-  return ended.flatMap((end, index) => {
+  const results = await Promise.allSettled(jobs.map((job) => bakeImage(deps, job)));
+  return results.flatMap((result, index) => {
     const { region, kind } = jobs[index] ?? { region: '', kind: '' };
-    return end.status === 'fulfilled' ? [] : [`${region} ${kind}: ${end.reason?.message ?? end.reason}`];
+    return result.status === 'fulfilled' ? [] : [`${region} ${kind}: ${result.reason?.message ?? result.reason}`];
   });
 }
 
@@ -58,7 +58,7 @@ interface BakedAmis {
 
 /** Finds the AMIs with the given content in every region that bakes that kind. */
 export async function bakedAmis(
-  { ec2Of }: Pick<BakeParts, 'ec2Of'>,
+  { ec2Of }: Pick<BakeDeps, 'ec2Of'>,
   locations: readonly BakeLocation[],
   content: ImageContent,
 ): Promise<BakedAmis> {
@@ -77,12 +77,12 @@ interface BakeJob extends ImageContent {
   readonly region: string;
 }
 
-async function bakeImage(parts: BakeParts, job: BakeJob): Promise<void> {
-  const { ec2Of, imageBuilderOf, log } = parts;
+async function bakeImage(deps: BakeDeps, job: BakeJob): Promise<void> {
+  const { ec2Of, imageBuilderOf, log } = deps;
   const { region, kind, contentHash } = job;
-  const standing = await findBakedAmi(ec2Of(region), job);
-  if (standing !== undefined) {
-    log(`${region} ${kind}: ${standing} already exists`);
+  const existing = await findBakedAmi(ec2Of(region), job);
+  if (existing !== undefined) {
+    log(`${region} ${kind}: ${existing} already exists`);
     return;
   }
   const imageBuilder = imageBuilderOf(region);
@@ -97,15 +97,15 @@ async function bakeImage(parts: BakeParts, job: BakeJob): Promise<void> {
     new StartImagePipelineExecutionCommand({ imagePipelineArn }),
   );
   if (imageBuildVersionArn === undefined) throw new Error('Image Builder did not start a build');
-  await waitForImage(parts, { ...job, imageBuildVersionArn });
+  await waitForImage(deps, { ...job, imageBuildVersionArn });
 }
 
 async function waitForImage(
-  { imageBuilderOf, pollMs, log }: BakeParts,
+  { imageBuilderOf, pollMs, log }: BakeDeps,
   { region, kind, imageBuildVersionArn }: BakeJob & { readonly imageBuildVersionArn: string },
 ): Promise<void> {
   const imageBuilder = imageBuilderOf(region);
-  const deadline = Date.now() + BAKE_MS_MAX;
+  const deadline = Date.now() + BAKE_TIMEOUT_MS;
   let lastState = '';
   for (;;) {
     const { image } = await imageBuilder.send(new GetImageCommand({ imageBuildVersionArn }));
@@ -113,9 +113,10 @@ async function waitForImage(
     if (status !== lastState) log(`${region} ${kind}: ${status.toLowerCase()}`);
     lastState = status;
     if (status === 'AVAILABLE') return;
-    if (ENDED.includes(status)) throw new Error(`the bake ended as ${status}: ${reason ?? 'no reason given'}`);
+    if (TERMINAL_STATES.includes(status))
+      throw new Error(`the bake ended as ${status}: ${reason ?? 'no reason given'}`);
     if (Date.now() > deadline)
-      throw new Error(`the bake is still ${status} after ${BAKE_MS_MAX / 60_000} minutes: ${imageBuildVersionArn}`);
+      throw new Error(`the bake is still ${status} after ${BAKE_TIMEOUT_MS / 60_000} minutes: ${imageBuildVersionArn}`);
     await sleep(pollMs);
   }
 }

@@ -13,7 +13,7 @@ import {
   type ImageKind,
 } from '../../regions/derived.ts';
 import { loadEnvironmentsWithoutImages } from '../../regions/environments.ts';
-import { type BakeParts, bakedAmis, bakeImages } from './bake.ts';
+import { type BakeDeps, bakedAmis, bakeImages } from './bake.ts';
 import { currentContentHashes } from './current-images.ts';
 import { type AmisByRegion, recordImages } from './record.ts';
 import { readRecordedImages } from './recorded-file.ts';
@@ -27,21 +27,21 @@ export function addImageCommands(program: Command, root: string): void {
     .command('bake')
     .description('Bakes the AMIs in every release region, and records them once they exist in all regions.')
     .option('--region <region...>', 'bake in these regions only')
-    .action(({ region }: { region?: readonly string[] }) => orRefuse(program, bake(root, region)));
+    .action(({ region }: { region?: readonly string[] }) => exitOnError(program, bake(root, region)));
   program
     .command('verify')
     .description('Checks the owner, state and tags of each recorded AMI.')
-    .action(() => orRefuse(program, verify(root)));
+    .action(() => exitOnError(program, verify(root)));
   program
     .command('record')
     .description('Records AMIs that were baked elsewhere from the current sources. `bake` records its own AMIs.')
     .option('--service <region=ami...>', 'the service AMI for each region', readAmi, {})
     .option('--ring <region=ami...>', 'the Cassandra AMI for each region', readAmi, {})
-    .action((given: { service: AmisByRegion; ring: AmisByRegion }) => orRefuse(program, record(root, given)));
+    .action((given: { service: AmisByRegion; ring: AmisByRegion }) => exitOnError(program, record(root, given)));
 }
 
 /** Prints an error's message without its stack trace. */
-async function orRefuse(program: Command, action: Promise<void>): Promise<void> {
+async function exitOnError(program: Command, action: Promise<void>): Promise<void> {
   await action.catch((error: unknown) => program.error(`error: ${error instanceof Error ? error.message : error}`));
 }
 
@@ -54,22 +54,22 @@ async function bake(root: string, regions: readonly string[] | undefined): Promi
     throw new RangeError(`--region must be among ${locations.map(({ region }) => region).join(', ')}; got ${unknown}`);
   await checkAccount(locations);
   const contentHashes = currentContentHashes(root, accountsSharingImages(environments));
-  const parts: BakeParts = {
+  const deps: BakeDeps = {
     ec2Of: (region) => new EC2Client({ region }),
     imageBuilderOf: (region) => new ImagebuilderClient({ region }),
     pollMs: POLL_MS,
     log: printLine,
   };
   const chosen = locations.filter(({ region }) => regions?.includes(region) ?? true);
-  const faults = await bakeImages(parts, { locations: chosen, contentHashes });
-  for (const fault of faults) printLine(fault);
+  const faults = await bakeImages(deps, { locations: chosen, contentHashes });
+  for (const message of faults) printLine(message);
   if (faults.length > 0) process.exitCode = 1;
 
   // Record a kind once its AMI exists in every region, even if an earlier run baked it.
   const complete: Record<ImageKind, AmisByRegion> = { service: {}, ring: {} };
   const outcomes: string[] = [];
   for (const kind of IMAGE_KINDS) {
-    const { amis, missing } = await bakedAmis(parts, locations, { kind, contentHash: contentHashes[kind] });
+    const { amis, missing } = await bakedAmis(deps, locations, { kind, contentHash: contentHashes[kind] });
     if (missing.length === 0) complete[kind] = amis;
     const outcome =
       missing.length === 0 ? 'recorded' : `not recorded, since it is not baked in ${missing.join(', ')} yet`;

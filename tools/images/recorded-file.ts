@@ -35,22 +35,23 @@ export interface BakedRelease {
  * Replaces the image record. Writes the new release's file first, and afterwards removes unreferenced release files.
  */
 export function writeRecordedImages(root: string, recorded: RecordedImages, { id, reads }: BakedRelease): void {
-  const named = [FIRST_RELEASE, ...Object.values(recorded).flatMap((images) => images.map(releaseIn))];
-  if (named.includes(id)) {
+  const referenced = [FIRST_RELEASE, ...Object.values(recorded).flatMap((images) => images.map(releaseIn))];
+  if (referenced.includes(id)) {
     recordedReleasesSchema.parse({ [id]: reads });
     replaceFile(releaseFile(root, id), releaseText(reads));
   }
-  replaceFile(join(root, FILE), `${formatted(recordedImagesSchema.parse(recorded))}\n`);
-  for (const other of Object.keys(readReleaseFiles(root))) if (!named.includes(other)) rmSync(releaseFile(root, other));
+  replaceFile(join(root, FILE), `${formatJson(recordedImagesSchema.parse(recorded))}\n`);
+  for (const other of Object.keys(readReleaseFiles(root)))
+    if (!referenced.includes(other)) rmSync(releaseFile(root, other));
 }
 
 /** Serializes a release with one setting per line, for readable diffs. */
 export function releaseText(reads: RecordedRelease): string {
-  return `${formatted(reads).replaceAll(/\{\s+("default": .*)\s+\}/g, '{ $1 }')}\n`;
+  return `${formatJson(reads).replaceAll(/\{\s+("default": .*)\s+\}/g, '{ $1 }')}\n`;
 }
 
 /** Formats JSON like Biome, which keeps a string array on one line if it fits. */
-function formatted(value: unknown): string {
+function formatJson(value: unknown): string {
   return JSON.stringify(value, null, 2).replaceAll(/^ +"\w+": \[[^\]{]*\],?$/gm, (list) => {
     const line = list.replaceAll(/\n\s+/g, ' ').replace('[ ', '[').replace(' ]', ']');
     return line.length <= LINE_WIDTH ? line : list;

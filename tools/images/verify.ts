@@ -3,7 +3,7 @@
 import type { EC2Client } from '@aws-sdk/client-ec2';
 import { IMAGE_KINDS } from '../../regions/derived.ts';
 import type { RecordedImages } from '../../regions/schema.ts';
-import { amiFaults, describeAmi } from './amis.ts';
+import { describeAmi, findAmiErrors } from './amis.ts';
 
 interface VerifiedImage {
   /** The AMI's path in the record, for example `service[0].amis.us-east-1`. */
@@ -26,7 +26,7 @@ export async function verifyImages(
     entries.map(async ({ kind, contentHash, owner, region, ami, index }) => ({
       path: `${kind}[${index}].amis.${region}`,
       ami,
-      faults: amiFaults(await describeAmi(ec2Of(region), ami), { kind, contentHash, owner }),
+      faults: findAmiErrors(await describeAmi(ec2Of(region), ami), { kind, contentHash, owner }),
     })),
   );
 }

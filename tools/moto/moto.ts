@@ -13,7 +13,7 @@ import * as z from 'zod';
 const MOTO_VERSION = '5.2.5';
 
 /** Timeout of the first start, which installs moto from PyPI. Use it as the `beforeAll` timeout. */
-export const MOTO_START_MS_MAX = 300_000;
+export const MOTO_START_TIMEOUT_MS = 300_000;
 
 const ACCOUNT_ID = '123456789012';
 const OUTPUT_CHARACTERS_MAX = 4_000;
@@ -63,7 +63,7 @@ interface MotoOptions {
 }
 
 /** Installs moto if necessary, so that it can be started later without network access. */
-export async function fetchMoto(): Promise<void> {
+export async function installMoto(): Promise<void> {
   await (await startMoto()).stop();
 }
 
@@ -84,10 +84,10 @@ export async function startMoto({ accountId, managedPolicies = false }: MotoOpti
   });
   if (child.stdout === null) throw new TypeError('moto needs a pipe for its standard output');
   const lines = createInterface({ input: child.stdout });
-  const url = `http://127.0.0.1:${await portOf(child, lines)}`;
+  const url = `http://127.0.0.1:${await waitForPort(child, lines)}`;
   return {
     url,
-    call: callerOf(child, lines),
+    call: createCaller(child, lines),
     environment: {
       AWS_ENDPOINT_URL: url,
       AWS_ACCESS_KEY_ID: 'moto',
@@ -97,7 +97,7 @@ export async function startMoto({ accountId, managedPolicies = false }: MotoOpti
       AWS_EC2_METADATA_DISABLED: 'true',
     },
     stop: async () => {
-      if (hasEnded(child)) return;
+      if (hasExited(child)) return;
       child.kill('SIGKILL');
       await once(child, 'close');
     },
@@ -113,18 +113,18 @@ export function withoutAwsSettings(environment: NodeJS.ProcessEnv): NodeJS.Proce
   return { ...Object.fromEntries(others), AWS_CONFIG_FILE: devNull, AWS_SHARED_CREDENTIALS_FILE: devNull };
 }
 
-const answerSchema = z.object({
+const responseSchema = z.object({
   id: z.number(),
   answer: z.unknown().optional(),
   fault: z.object({ code: z.string(), message: z.string() }).optional(),
 });
 
 /** Returns the `call` function. Calls may be concurrent, but moto processes them sequentially. */
-function callerOf(child: ChildProcess, lines: Interface): Moto['call'] {
+function createCaller(child: ChildProcess, lines: Interface): Moto['call'] {
   const waiting = new Map<number, PromiseWithResolvers<unknown>>();
   let calls = 0;
   lines.on('line', (line) => {
-    const { id, answer, fault } = answerSchema.parse(JSON.parse(line));
+    const { id, answer, fault } = responseSchema.parse(JSON.parse(line));
     const caller = waiting.get(id);
     waiting.delete(id);
     if (fault === undefined) caller?.resolve(answer);
@@ -134,7 +134,7 @@ function callerOf(child: ChildProcess, lines: Interface): Moto['call'] {
     for (const caller of waiting.values()) caller.reject(new Error('moto exited before responding'));
   });
   return (call) => {
-    if (hasEnded(child)) return Promise.reject(new Error('moto has exited'));
+    if (hasExited(child)) return Promise.reject(new Error('moto has exited'));
     const caller = Promise.withResolvers<unknown>();
     calls += 1;
     waiting.set(calls, caller);
@@ -143,30 +143,30 @@ function callerOf(child: ChildProcess, lines: Interface): Moto['call'] {
   };
 }
 
-function hasEnded({ exitCode, signalCode }: ChildProcess): boolean {
+function hasExited({ exitCode, signalCode }: ChildProcess): boolean {
   return exitCode !== null || signalCode !== null;
 }
 
-async function portOf(child: ChildProcess, lines: Interface): Promise<number> {
+async function waitForPort(child: ChildProcess, lines: Interface): Promise<number> {
   let printed = '';
   child.stderr?.on('data', (chunk: Buffer) => {
     printed = (printed + chunk).slice(-OUTPUT_CHARACTERS_MAX);
     // Forward installation progress only.
     if (/^moto-.*: making/.test(String(chunk))) process.stderr.write(chunk);
   });
-  const timer = setTimeout(() => child.kill('SIGKILL'), MOTO_START_MS_MAX);
+  const timer = setTimeout(() => child.kill('SIGKILL'), MOTO_START_TIMEOUT_MS);
   try {
     return await new Promise<number>((resolve, reject) => {
       lines.once('line', (line) => resolve(Number(line)));
-      child.once('error', (error) => reject(new Error(startFault(error.message), { cause: error })));
-      child.once('close', () => reject(new Error(startFault(printed))));
+      child.once('error', (error) => reject(new Error(startErrorMessage(error.message), { cause: error })));
+      child.once('close', () => reject(new Error(startErrorMessage(printed))));
     });
   } finally {
     clearTimeout(timer);
   }
 }
 
-function startFault(printed: string): string {
+function startErrorMessage(printed: string): string {
   const remedy = 'it needs python3 >= 3.10 with venv (tools/install-test-packages.sh) and PyPI on its first start';
   return `moto ${MOTO_VERSION} did not start: ${remedy}. Output:\n${printed}`;
 }

@@ -9,25 +9,25 @@ import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { startOpenSearch } from './server.ts';
 
-const LOOK_EVERY_MS = 1000;
+const POLL_INTERVAL_MS = 1000;
 
 const [, , folder = '', run = ''] = process.argv;
-const ending = new AbortController();
-process.on('SIGTERM', () => ending.abort()).on('SIGINT', () => ending.abort());
+const shutdown = new AbortController();
+process.on('SIGTERM', () => shutdown.abort()).on('SIGINT', () => shutdown.abort());
 await writeFile(join(folder, 'supervisor.pid'), String(process.pid));
 
 const server = await startOpenSearch(join(folder, 'data')).catch(async (error: unknown) => {
   // Pass the error to the waiting tests.
-  await tell(`${error}`);
+  await publishResult(`${error}`);
 });
-if (server !== undefined) await tell(server.url);
-while (!ending.signal.aborted && isAlive(Number(run))) {
-  await wait(LOOK_EVERY_MS, undefined, { signal: ending.signal }).catch(() => undefined);
+if (server !== undefined) await publishResult(server.url);
+while (!shutdown.signal.aborted && isAlive(Number(run))) {
+  await wait(POLL_INTERVAL_MS, undefined, { signal: shutdown.signal }).catch(() => undefined);
 }
 await server?.stop();
 rmSync(folder, { recursive: true, force: true });
 
-async function tell(answer: string): Promise<void> {
+async function publishResult(answer: string): Promise<void> {
   await writeFile(join(folder, 'answer.new'), answer);
   await rename(join(folder, 'answer.new'), join(folder, 'answer'));
 }

@@ -24,9 +24,9 @@ const FIRST_PORTS = 50;
  */
 const SETTINGS = 'discovery.type: single-node\ntransport.port: 0\nnode.portsfile: true\n';
 /** Startup takes 12 s on an idle host, and minutes alongside other tests. */
-const START_MS_MAX = 300_000;
+const START_TIMEOUT_MS = 300_000;
 const POLL_MS = 200;
-const STOP_MS_MAX = 30_000;
+const STOP_TIMEOUT_MS = 30_000;
 
 export interface OpenSearch {
   readonly url: string;
@@ -69,7 +69,7 @@ export async function startOpenSearch(folder: string): Promise<OpenSearch> {
     ],
     { stdio: 'ignore' },
   );
-  const url = await serving(portsFile, server).catch(async (error: unknown) => {
+  const url = await waitUntilReady(portsFile, server).catch(async (error: unknown) => {
     await stop(server);
     throw error;
   });
@@ -82,36 +82,36 @@ export async function startOpenSearch(folder: string): Promise<OpenSearch> {
 }
 
 /** Waits until the server is ready. @returns its URL */
-async function serving(portsFile: string, server: ChildProcess): Promise<string> {
+async function waitUntilReady(portsFile: string, server: ChildProcess): Promise<string> {
   const failed = once(server, 'error').then(([cause]) => Promise.reject(new Error('cannot start java', { cause })));
   failed.catch(() => undefined);
-  const endsAt = Date.now() + START_MS_MAX;
+  const deadline = Date.now() + START_TIMEOUT_MS;
   for (;;) {
     const [, port] = /^127\.0\.0\.1:(\d+)$/m.exec(await readFile(portsFile, 'utf8').catch(() => '')) ?? [];
     const url = `http://127.0.0.1:${port}`;
     if (port !== undefined && (await isReady(url))) return url;
     if (server.exitCode !== null) throw new Error(`OpenSearch exited with code ${server.exitCode}`);
-    if (Date.now() > endsAt) throw new Error(`OpenSearch did not respond within ${START_MS_MAX / 1000} s`);
+    if (Date.now() > deadline) throw new Error(`OpenSearch did not respond within ${START_TIMEOUT_MS / 1000} s`);
     await Promise.race([wait(POLL_MS), failed]);
   }
 }
 
 /** Also disables the disk watermarks, which would block writes on a nearly full disk. */
 async function isReady(url: string): Promise<boolean> {
-  const answer = await fetch(`${url}/_cluster/settings`, {
+  const response = await fetch(`${url}/_cluster/settings`, {
     method: 'PUT',
     headers: { 'content-type': 'application/json' },
     body: '{"persistent":{"cluster.routing.allocation.disk.threshold_enabled":false}}',
   }).catch(() => undefined);
-  await answer?.arrayBuffer();
-  return answer?.ok === true;
+  await response?.arrayBuffer();
+  return response?.ok === true;
 }
 
 async function stop(server: ChildProcess): Promise<void> {
   if (server.pid === undefined || server.exitCode !== null || server.signalCode !== null) return;
   const ended = once(server, 'exit');
   server.kill('SIGTERM');
-  const timer = setTimeout(() => server.kill('SIGKILL'), STOP_MS_MAX);
+  const timer = setTimeout(() => server.kill('SIGKILL'), STOP_TIMEOUT_MS);
   await ended;
   clearTimeout(timer);
 }

@@ -1,8 +1,8 @@
 /** Generates docs/region-failures.md from the failure matrix that the fault-injection tests verify. */
 
-import { CASES, type Case, endingOf, type Need, OPERATIONS, type OperationName } from './cases.ts';
+import { CASES, type Case, expectedResult, OPERATIONS, type OperationName, type RequiredQuorum } from './cases.ts';
 
-const NEEDS: Readonly<Record<Need, string>> = {
+const NEEDS: Readonly<Record<RequiredQuorum, string>> = {
   region: 'A local quorum, two of three Cassandra nodes (`LOCAL_QUORUM`, `LOCAL_SERIAL`)',
   majority: 'A global quorum (`SERIAL`), four of six replicas or four of seven with a witness',
   'claim-confirmed': 'A global quorum, to confirm a rejection that is based on the account row',
@@ -66,7 +66,7 @@ function table(cases: readonly Case[]): readonly string[] {
   const header = ['operation', ...cases.map(({ title }) => title)];
   const rows = OPERATIONS.map((operation) => [
     labelOf(operation.name),
-    ...cases.map((one) => MARKS[endingOf(operation, one)]),
+    ...cases.map((one) => MARKS[expectedResult(operation, one)]),
   ]);
   return [header, header.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |`);
 }

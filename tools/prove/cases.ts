@@ -6,7 +6,7 @@
 /**
  * The result that a client sees. `refused` is the expected rejection; `unavailable` is a prompt 503 with Retry-After.
  */
-export type CellEnding = 'served' | 'refused' | 'unavailable';
+export type CellResult = 'served' | 'refused' | 'unavailable';
 
 /** A failure state, as seen from the region that receives the request. */
 export interface Case {
@@ -38,8 +38,8 @@ function caseOf(name: string, rest: Omit<Case, 'name' | 'title'>): Case {
 
 function titleOf({ other, witness, fenced }: Omit<Case, 'name' | 'title'>): string {
   if (fenced === 'this') return 'this region is fenced';
-  const away = other === 'cut' ? 'partition' : 'other region lost';
-  return `${away}, ${witness ? 'witness' : 'no witness'}, ${fenced === undefined ? 'not fenced' : 'fenced'}`;
+  const failure = other === 'cut' ? 'partition' : 'other region lost';
+  return `${failure}, ${witness ? 'witness' : 'no witness'}, ${fenced === undefined ? 'not fenced' : 'fenced'}`;
 }
 
 /**
@@ -50,11 +50,11 @@ function titleOf({ other, witness, fenced }: Omit<Case, 'name' | 'title'>): stri
  * `rows-confirmed`: a quorum in every region, to confirm a rejection based on a missing row.
  * While the other region is fenced, local data is enough for the last two.
  */
-export type Need = 'region' | 'majority' | 'claim-confirmed' | 'rows-confirmed';
+export type RequiredQuorum = 'region' | 'majority' | 'claim-confirmed' | 'rows-confirmed';
 
 interface CaseOperation {
   readonly name: OperationName;
-  readonly need: Need;
+  readonly need: RequiredQuorum;
   /** The expected result when the operation has the replicas that it needs. */
   readonly ends: 'served' | 'refused';
 }
@@ -91,18 +91,21 @@ export const OPERATIONS = [
   { name: 'be refused: an e-mail that nobody has', need: 'claim-confirmed', ends: REFUSED },
   { name: 'be refused: a token that this region does not know', need: 'rows-confirmed', ends: REFUSED },
   { name: 'be refused: a uid that this region does not know', need: 'rows-confirmed', ends: REFUSED },
-] as const satisfies readonly { name: string; need: Need; ends: 'served' | 'refused' }[];
+] as const satisfies readonly { name: string; need: RequiredQuorum; ends: 'served' | 'refused' }[];
 
 export type OperationName = (typeof OPERATIONS)[number]['name'];
 
 /** Returns the expected result for one cell of the matrix. */
-export function endingOf({ need, ends }: Pick<CaseOperation, 'need' | 'ends'>, { witness, fenced }: Case): CellEnding {
+export function expectedResult(
+  { need, ends }: Pick<CaseOperation, 'need' | 'ends'>,
+  { witness, fenced }: Case,
+): CellResult {
   if (fenced === 'this') return 'unavailable';
-  const isThere = {
+  const hasQuorum = {
     region: true,
     majority: witness,
     'claim-confirmed': witness || fenced === 'other',
     'rows-confirmed': fenced === 'other',
   }[need];
-  return isThere ? ends : 'unavailable';
+  return hasQuorum ? ends : 'unavailable';
 }

@@ -9,11 +9,11 @@ import { Command, InvalidArgumentError } from 'commander';
 import { explain } from '../../app/operator/explain.ts';
 import { COMMAND_MARK } from './environment/commands.ts';
 import { openEnvironment } from './environment/environment.ts';
-import { startRing, useRing } from './ring/use-ring.ts';
-import { ROWS } from './rows/all.ts';
-import { linesOf, type ProvenRow, proveRow } from './run-rows.ts';
+import { startTestCluster, useTestCluster } from './ring/use-ring.ts';
+import { SCENARIOS } from './rows/all.ts';
+import { formatScenarioReport, runScenario, type ScenarioReport } from './run-rows.ts';
 
-const NAMES = ROWS.map(({ name }) => name);
+const NAMES = SCENARIOS.map(({ name }) => name);
 
 interface Options {
   readonly json?: string;
@@ -28,7 +28,7 @@ const { json, only, safetyOnly, scale, seed } = new Command('npm run prove --')
     "Tests the store's guarantees by injecting faults into a real Cassandra cluster: six nodes in two regions, plus a witness. Full scale takes hours.",
   )
   .option('--json <file>', 'also write the results to this file')
-  .option('--only <names...>', `run only these scenarios: ${NAMES.join(', ')}`, nameOfRow)
+  .option('--only <names...>', `run only these scenarios: ${NAMES.join(', ')}`, parseScenarioName)
   .option('--safety-only', 'print missed latency and availability thresholds, but do not fail on them', false)
   .option('--scale <number>', 'workload size, where 1 is full scale', positive, 1)
   .option('--seed <number>', 'random seed, to reproduce an earlier run', Number, randomInt(2 ** 31))
@@ -41,29 +41,29 @@ const progress = (text: string) => {
   else if (text.includes(COMMAND_MARK)) process.stderr.write(`${text}\n`);
 };
 progress('starting the cluster');
-const starting = process.env['PICL_IDP_RING'] === undefined ? startRing() : useRing();
+const starting = process.env['PICL_IDP_RING'] === undefined ? startTestCluster() : useTestCluster();
 const ring = await starting.catch((error: unknown) => {
   console.error(explain(error));
   process.exit(1);
 });
 const environment = await openEnvironment({ ring });
-const rows: ProvenRow[] = [];
+const reports: ScenarioReport[] = [];
 console.log(`seed ${seed}, scale ${scale}`);
 try {
-  for (const row of ROWS.filter(({ name }) => only === undefined || only.includes(name))) {
-    const proven = await proveRow(row, { environment, seed, scale, progress });
+  for (const scenario of SCENARIOS.filter(({ name }) => only === undefined || only.includes(name))) {
+    const report = await runScenario(scenario, { environment, seed, scale, progress });
     progress('');
-    for (const line of linesOf(proven)) console.log(line);
-    rows.push(proven);
-    if (json !== undefined) await writeFile(json, `${JSON.stringify(rows, null, 2)}\n`);
+    for (const line of formatScenarioReport(report)) console.log(line);
+    reports.push(report);
+    if (json !== undefined) await writeFile(json, `${JSON.stringify(reports, null, 2)}\n`);
   }
 } finally {
   await environment.close();
   await ring.close();
 }
-process.exitCode = rows.every(({ pass, isSafe }) => (safetyOnly ? isSafe : pass)) ? 0 : 1;
+process.exitCode = reports.every(({ pass, isSafe }) => (safetyOnly ? isSafe : pass)) ? 0 : 1;
 
-function nameOfRow(name: string, before: readonly string[] = []): readonly string[] {
+function parseScenarioName(name: string, before: readonly string[] = []): readonly string[] {
   if (!NAMES.includes(name)) throw new InvalidArgumentError(`Must be one of ${NAMES.join(', ')}.`);
   return [...before, name];
 }

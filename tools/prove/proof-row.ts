@@ -1,9 +1,9 @@
 /** Types and helpers for fault-injection scenarios and their results. */
 
-import type { ProofEnvironment } from './environment/environment.ts';
+import type { ScenarioEnvironment } from './environment/environment.ts';
 
-export interface ProofContext {
-  readonly environment: ProofEnvironment;
+export interface ScenarioContext {
+  readonly environment: ScenarioEnvironment;
   readonly seed: number;
   /**
    * A unique prefix for the data that this run creates. The cluster may hold data from an earlier run with the same
@@ -31,7 +31,7 @@ export interface Finding {
   readonly holds: boolean;
 }
 
-export interface ProofResult {
+export interface ScenarioResult {
   /** A one-line description of what was run, with counts. */
   readonly tried: string;
   readonly findings: readonly Finding[];
@@ -43,7 +43,7 @@ export interface ProofResult {
   readonly details: Readonly<Record<string, unknown>>;
 }
 
-export interface ProofRow {
+export interface Scenario {
   readonly name: string;
   /** The maximum passing ratio of `value` to `limit`. */
   readonly bar: number;
@@ -51,7 +51,7 @@ export interface ProofRow {
   readonly barKind?: FindingKind;
   /** Takes minutes at any scale, so `npm run test:ring` leaves it to `.ci/run full proofs`. @default false */
   readonly isLong?: boolean;
-  run(context: ProofContext): Promise<ProofResult>;
+  run(context: ScenarioContext): Promise<ScenarioResult>;
 }
 
 /** Scales a number: `full` at full scale, fewer below it. */
@@ -60,11 +60,11 @@ export function scaled(full: number, scale: number, { atLeast }: { atLeast: numb
 }
 
 /** A safety finding that holds when the count is 0. */
-export function none(what: string, count: number): Finding {
+export function expectZero(what: string, count: number): Finding {
   return { kind: 'safety', what, found: String(count), holds: count === 0 };
 }
 
 /** Builds a result whose value is the number of failed findings. */
-export function brokenOf(findings: readonly Finding[]): Omit<ProofResult, 'tried' | 'details'> {
+export function resultFromFindings(findings: readonly Finding[]): Omit<ScenarioResult, 'tried' | 'details'> {
   return { findings, value: findings.filter(({ holds }) => !holds).length, unit: 'broken', limit: findings.length };
 }

@@ -2,11 +2,11 @@
 
 import { randomBytes } from 'node:crypto';
 import { crc32 } from 'node:zlib';
-import type { ProofEnvironment } from './environment/environment.ts';
-import type { ProofResult, ProofRow } from './proof-row.ts';
+import type { ScenarioEnvironment } from './environment/environment.ts';
+import type { Scenario, ScenarioResult } from './proof-row.ts';
 
 /** A scenario's result as `--json` writes it: the fields common to all such reports, plus the findings. */
-export interface ProvenRow extends ProofResult {
+export interface ScenarioReport extends ScenarioResult {
   readonly name: string;
   readonly ratio: number;
   readonly bar: number;
@@ -18,17 +18,20 @@ export interface ProvenRow extends ProofResult {
 }
 
 interface RunOptions {
-  readonly environment: ProofEnvironment;
+  readonly environment: ScenarioEnvironment;
   readonly seed: number;
   readonly scale: number;
   readonly progress: (text: string) => void;
 }
 
 /** Runs one scenario, and then restores the cluster to health. */
-export async function proveRow(row: ProofRow, { environment, seed, scale, progress }: RunOptions): Promise<ProvenRow> {
-  const { name, bar, barKind = 'safety', run } = row;
+export async function runScenario(
+  scenario: Scenario,
+  { environment, seed, scale, progress }: RunOptions,
+): Promise<ScenarioReport> {
+  const { name, bar, barKind = 'safety', run } = scenario;
   const startedAt = performance.now();
-  let proven: ProvenRow;
+  let proven: ScenarioReport;
   try {
     const runName = `${name.replace('.', '-')}-${randomBytes(4).toString('hex')}`;
     const report = (text: string) => progress(`${name}: ${text}`);
@@ -51,9 +54,15 @@ export async function proveRow(row: ProofRow, { environment, seed, scale, progre
 }
 
 /** Formats a result for the terminal. */
-export function linesOf({ name, tried, findings, seconds, ...row }: ProvenRow): readonly string[] {
-  const { value, unit, limit, ratio, bar, pass } = row;
-  const figures = [
+export function formatScenarioReport({
+  name,
+  tried,
+  findings,
+  seconds,
+  ...scenario
+}: ScenarioReport): readonly string[] {
+  const { value, unit, limit, ratio, bar, pass } = scenario;
+  const columns = [
     name.padEnd(19),
     `${tidy(value)} ${unit}`.padEnd(34),
     `limit ${tidy(limit)}`.padEnd(14),
@@ -63,7 +72,7 @@ export function linesOf({ name, tried, findings, seconds, ...row }: ProvenRow): 
     `in ${seconds} s`,
   ];
   return [
-    figures.join('  '),
+    columns.join('  '),
     `  tried  ${tried}`,
     ...findings.map(({ kind, what, found, holds }) => `  ${holds ? 'held ' : 'BROKE'}  ${what}: ${found} (${kind})`),
   ];

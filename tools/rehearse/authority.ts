@@ -1,17 +1,17 @@
 /** The rehearsal's CA, which replaces the AWS and public CAs. Its private key never leaves the sandbox. */
 
-import { createNodeCertificate, createAuthority as createSigner } from '../../app/operator/keys/ring-certificates.ts';
-import type { Authority } from './world.ts';
+import { createNodeCertificate, createCa as createSigner } from '../../app/operator/keys/ring-certificates.ts';
+import type { RehearsalCa } from './world.ts';
 
-type Issued = Awaited<ReturnType<Authority['issue']>>;
+type Issued = Awaited<ReturnType<RehearsalCa['issue']>>;
 
 /** Long enough to outlast a forgotten rehearsal. */
-const AUTHORITY_DAYS = 365;
+const CA_VALIDITY_DAYS = 365;
 
-export async function createAuthority(): Promise<Authority> {
-  const signer = await createSigner('rehearsal CA', Date.now(), AUTHORITY_DAYS);
+export async function createRehearsalCa(): Promise<RehearsalCa> {
+  const signer = await createSigner('rehearsal CA', Date.now(), CA_VALIDITY_DAYS);
   const issued = new Map<string, Promise<Issued>>();
-  const make = async (domainNames: readonly string[]): Promise<Issued> => {
+  const issueCertificate = async (domainNames: readonly string[]): Promise<Issued> => {
     const [first, ...others] = domainNames;
     if (first === undefined) throw new RangeError('a certificate needs at least one domain name, got none');
     const leaf = await createNodeCertificate(signer, { domainNames: [first, ...others] }, Date.now());
@@ -22,7 +22,7 @@ export async function createAuthority(): Promise<Authority> {
     privateKey: signer.privateKeyPem,
     issue: (names) => {
       const key = names.join(' ');
-      const known = issued.get(key) ?? make(names);
+      const known = issued.get(key) ?? issueCertificate(names);
       issued.set(key, known);
       return known;
     },

@@ -6,10 +6,10 @@
 import { spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { readAssembly, stacksOf } from '../../operator/assembly.ts';
-import { ask } from './console/client.ts';
+import { sendConsoleRequest } from './console/client.ts';
 import type { Status } from './console/protocol.ts';
 import { prepareImages } from './images/images.ts';
-import { IMAGES } from './start.ts';
+import { IMAGE_CACHE } from './start.ts';
 
 /** Avoids `cdk.out`, which would end up owned by root. */
 const WORKING_TREE = '.cache/rehearsal/cdk.out';
@@ -25,19 +25,19 @@ export interface DeployOptions {
  * Resolves when all changed instances have been replaced.
  * @throws Error that names the stack that rolled back, and the reason.
  */
-export async function deployOver(
+export async function redeploy(
   { assembly: folder, region }: DeployOptions,
   say: (line: string) => void,
 ): Promise<void> {
-  const { environment } = (await ask({ command: 'status' }, say)) as Status;
+  const { environment } = (await sendConsoleRequest({ command: 'status' }, say)) as Status;
   const assembly = resolve(folder ?? synthesize());
   const stacks = stacksOf(readAssembly(assembly), environment);
   const regions = [...new Set(stacks.map((stack) => stack.region))];
   if (region !== undefined && !regions.includes(region)) {
     throw new RangeError(`--region: got "${region}", allowed: ${regions.join(', ')}`);
   }
-  const images = await prepareImages(stacks, { assembly, folder: IMAGES, onProgress: say });
-  await ask({ command: 'deploy', assembly, region, images: Object.fromEntries(images) }, say);
+  const images = await prepareImages(stacks, { assembly, folder: IMAGE_CACHE, onProgress: say });
+  await sendConsoleRequest({ command: 'deploy', assembly, region, images: Object.fromEntries(images) }, say);
 }
 
 function synthesize(): string {

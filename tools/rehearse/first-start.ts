@@ -6,16 +6,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { internalName } from '../../lib/names.ts';
 import { CQL_PORT } from '../../lib/ports.ts';
-import { type AssembledStack, members } from '../../operator/assembly.ts';
+import { type AssembledStack, asObject } from '../../operator/assembly.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { raiseRing, restoreSecrets } from './kept.ts';
+import { restoreSecrets, startCassandraNodes } from './kept.ts';
 import type { Rehearsal } from './rehearsal.ts';
-import type { World } from './world.ts';
+import type { EmulatedAccount } from './world.ts';
 
 /** How many Cassandra nodes start concurrently after the first. Five covers all remaining nodes of two regions. */
 const AT_ONCE = '5';
-const WELL_MS_MAX = 180_000;
-const ANSWER_MS_MAX = 5000;
+const HEALTHY_TIMEOUT_MS = 180_000;
+const RESPONSE_TIMEOUT_MS = 5000;
 const POLL_MS = 1000;
 
 export interface Step {
@@ -59,7 +59,7 @@ export function firstStart(
     return [
       doctor,
       deploy('*', wanted),
-      { name: 'wait for the instance to respond', run: () => untilWell([heartbeat]) },
+      { name: 'wait for the instance to respond', run: () => waitUntilHealthy([heartbeat]) },
     ];
   }
   return [
@@ -84,36 +84,36 @@ export function firstStart(
     {
       name: `npx picl-idp cluster init ${name} --at-once ${AT_ONCE}`,
       run: async (say) => {
-        if (hasData) await raiseRing(world);
-        const farEnd = { role: 'dbwriter', host: internalName(environment, 'ring'), port: CQL_PORT };
-        const contact = await operator.session(farEnd);
+        if (hasData) await startCassandraNodes(world);
+        const target = { role: 'dbwriter', host: internalName(environment, 'ring'), port: CQL_PORT };
+        const contact = await operator.session(target);
         await operator.picl(['cluster', 'init', name, '--contact', contact, '--at-once', AT_ONCE], say);
       },
     },
-    { name: 'wait for the services to connect to Cassandra', run: () => untilWell(checkedUrls(world, only)) },
+    { name: 'wait for the services to connect to Cassandra', run: () => waitUntilHealthy(checkedUrls(world, only)) },
   ];
 }
 
 /** Returns the URLs of the Route 53 health checks. */
-function checkedUrls({ registry }: World, only = ''): readonly string[] {
+function checkedUrls({ registry }: EmulatedAccount, only = ''): readonly string[] {
   return registry.ofType('AWS::Route53::HealthCheck').flatMap(({ declared }) => {
-    const { FullyQualifiedDomainName: host, ResourcePath: path } = members(declared['HealthCheckConfig']);
+    const { FullyQualifiedDomainName: host, ResourcePath: path } = asObject(declared['HealthCheckConfig']);
     return typeof host === 'string' && host.startsWith(only) ? `https://${host}${path}` : [];
   });
 }
 
-async function untilWell(urls: readonly string[]): Promise<void> {
-  const deadline = Date.now() + WELL_MS_MAX;
+async function waitUntilHealthy(urls: readonly string[]): Promise<void> {
+  const deadline = Date.now() + HEALTHY_TIMEOUT_MS;
   for (const url of new Set(urls)) {
-    while (!(await isWell(url))) {
+    while (!(await isHealthy(url))) {
       if (Date.now() > deadline) throw new Error(`timed out waiting for ${url} to return 200`);
       await sleep(POLL_MS);
     }
   }
 }
 
-async function isWell(url: string): Promise<boolean> {
-  const answer = await fetch(url, { signal: AbortSignal.timeout(ANSWER_MS_MAX) }).catch(() => undefined);
-  await answer?.arrayBuffer();
-  return answer?.status === 200;
+async function isHealthy(url: string): Promise<boolean> {
+  const response = await fetch(url, { signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS) }).catch(() => undefined);
+  await response?.arrayBuffer();
+  return response?.status === 200;
 }

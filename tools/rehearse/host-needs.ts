@@ -58,14 +58,20 @@ export function readHost(folder: string): Host {
     memoryBytes: totalmem(),
     freeDiskBytes: bavail * bsize,
     missingPackages: [
-      ...Object.entries(PACKAGES).flatMap(([name, brought]) => (isThere(brought) ? [] : [name])),
+      ...Object.entries(PACKAGES).flatMap(([name, fileOrProgram]) => (isInstalled(fileOrProgram) ? [] : [name])),
       ...(spawnSync('python3', ['-c', HAS_VENV]).status === 0 ? [] : [VENV]),
     ],
   };
 }
 
 /** @returns one message per unmet requirement, with its fix. */
-export function unmetNeeds({ platform, isRoot, memoryBytes, freeDiskBytes, missingPackages }: Host): readonly string[] {
+export function unmetRequirements({
+  platform,
+  isRoot,
+  memoryBytes,
+  freeDiskBytes,
+  missingPackages,
+}: Host): readonly string[] {
   // The other requirements are irrelevant on other platforms.
   if (platform !== 'linux') return [`a rehearsal requires Linux, but this is ${platform}`];
   return [
@@ -90,10 +96,10 @@ function programFolders(): readonly string[] {
   return [...new Set([...(process.env['PATH'] ?? '').split(delimiter), ...SYSTEM_FOLDERS])];
 }
 
-function isThere(brought: string): boolean {
-  return brought.startsWith('/')
-    ? isReadable(brought)
-    : programFolders().some((folder) => isReadable(join(folder, brought)));
+function isInstalled(fileOrProgram: string): boolean {
+  return fileOrProgram.startsWith('/')
+    ? isReadable(fileOrProgram)
+    : programFolders().some((folder) => isReadable(join(folder, fileOrProgram)));
 }
 
 function isReadable(path: string): boolean {

@@ -18,7 +18,7 @@ const MINUTE_MS = 60_000;
 const TOKEN_TRIES_MAX = 4;
 const TOKEN_PAUSE_MS = 3000;
 
-export interface Places {
+export interface JourneyOptions {
   readonly accountsUrl: string;
   /** Includes the path of the Sync token endpoint. */
   readonly tokensUrl: string;
@@ -34,7 +34,7 @@ export interface Credentials {
 }
 
 /** Runs a step and reports its duration. */
-type Do = <Answer>(name: string, step: () => Promise<Answer>) => Promise<Answer>;
+type RunStep = <Answer>(name: string, step: () => Promise<Answer>) => Promise<Answer>;
 
 /**
  * Signs up a user and obtains everything that Firefox needs to sync.
@@ -43,14 +43,14 @@ type Do = <Answer>(name: string, step: () => Promise<Answer>) => Promise<Answer>
  * @throws the client's error if a request is rejected.
  */
 export async function signUpAndSync(
-  { accountsUrl, tokensUrl, openInbox, addStorageNode }: Places,
+  { accountsUrl, tokensUrl, openInbox, addStorageNode }: JourneyOptions,
   onStep: (step: string, milliseconds: number) => void,
 ): Promise<Credentials> {
-  const step: Do = async (name, ask) => {
+  const step: RunStep = async (name, action) => {
     const begunAt = performance.now();
-    const answer = await ask();
+    const response = await action();
     onStep(name, Math.round(performance.now() - begunAt));
-    return answer;
+    return response;
   };
   // Use new connections, because a pooled one may lead to a region that is now down.
   const dispatcher = new Agent();
@@ -68,32 +68,40 @@ export async function signUpAndSync(
   });
   const session = await step('signed in', () => client.login({ ...credentials, keys: true }));
   const { kB } = await step('got the keys', () => client.fetchKeys({ keyFetchToken: '', ...session }));
-  const way = { sessionToken: session.sessionToken, kB, tokensUrl, step };
+  const context = { sessionToken: session.sessionToken, kB, tokensUrl, step };
   await addStorageNode();
-  await syncByCertificate(client, way);
-  await syncByAccessToken(client, way);
+  await syncByCertificate(client, context);
+  await syncByAccessToken(client, context);
   return credentials;
 }
 
-interface Way {
+interface SyncContext {
   readonly sessionToken: string;
   readonly kB: string;
   readonly tokensUrl: string;
-  readonly step: Do;
+  readonly step: RunStep;
 }
 
-async function syncByCertificate(client: AccountsClient, { sessionToken, kB, tokensUrl, step }: Way): Promise<void> {
+async function syncByCertificate(
+  client: AccountsClient,
+  { sessionToken, kB, tokensUrl, step }: SyncContext,
+): Promise<void> {
   const keyPair: BrowserIdKeyPair = await makeBrowserIdKeyPair();
   const request = { publicKey: keyPair.publicKey, durationMs: HOUR_MS };
   const certificate = await step('got a certificate', () => client.signCertificate(sessionToken, request));
   const headers = await syncHeaders(keyPair, { certificate, kB, tokensUrl, lastsMs: MINUTE_MS });
-  await step('got a Sync token for an assertion', () => askTokenServer(tokensUrl, headers, step));
+  await step('got a Sync token for an assertion', () => requestSyncToken(tokensUrl, headers, step));
 }
 
 /** Returns the headers for requesting a Sync token with a BrowserID certificate. */
 export async function syncHeaders(
   keyPair: BrowserIdKeyPair,
-  { certificate, kB, tokensUrl, lastsMs }: Pick<Way, 'kB' | 'tokensUrl'> & { certificate: string; lastsMs: number },
+  {
+    certificate,
+    kB,
+    tokensUrl,
+    lastsMs,
+  }: Pick<SyncContext, 'kB' | 'tokensUrl'> & { certificate: string; lastsMs: number },
 ): Promise<Readonly<Record<string, string>>> {
   const claims = { certificate, audience: new URL(tokensUrl).origin, expiresAt: Date.now() + lastsMs };
   const assertion = await makeBackedAssertion(keyPair, claims);
@@ -102,26 +110,31 @@ export async function syncHeaders(
   return { authorization: `BrowserID ${assertion}`, 'x-client-state': clientState };
 }
 
-async function syncByAccessToken(client: AccountsClient, { sessionToken, kB, tokensUrl, step }: Way): Promise<void> {
-  const asked = { clientId: FIREFOX, scope: SYNC_SCOPE };
-  const { access_token: accessToken } = await step('got an OAuth token', () => client.accessToken(sessionToken, asked));
-  const made = await client.scopedKeyData(sessionToken, asked);
-  const { kid } = deriveSyncKey({ kB, keysChangedAt: made[SYNC_SCOPE]?.keyRotationTimestamp ?? 0 });
+async function syncByAccessToken(
+  client: AccountsClient,
+  { sessionToken, kB, tokensUrl, step }: SyncContext,
+): Promise<void> {
+  const request = { clientId: FIREFOX, scope: SYNC_SCOPE };
+  const { access_token: accessToken } = await step('got an OAuth token', () =>
+    client.accessToken(sessionToken, request),
+  );
+  const keyData = await client.scopedKeyData(sessionToken, request);
+  const { kid } = deriveSyncKey({ kB, keysChangedAt: keyData[SYNC_SCOPE]?.keyRotationTimestamp ?? 0 });
   const headers = { authorization: `Bearer ${accessToken}`, 'x-keyid': kid };
-  await step('got a Sync token for an OAuth token', () => askTokenServer(tokensUrl, headers, step));
+  await step('got a Sync token for an OAuth token', () => requestSyncToken(tokensUrl, headers, step));
 }
 
 /**
  * Retries on 503. A user's first token needs several global LWTs, which can time out on freshly started Cassandra nodes
  * with few cores.
  */
-async function askTokenServer(url: string, headers: Readonly<Record<string, string>>, step: Do): Promise<void> {
+async function requestSyncToken(url: string, headers: Readonly<Record<string, string>>, step: RunStep): Promise<void> {
   for (let tries = 1; ; tries += 1) {
-    const answer = await fetch(url, { headers });
-    const body = await answer.text();
-    if (answer.status === 200) return;
-    if (answer.status !== 503 || tries === TOKEN_TRIES_MAX)
-      throw new Error(`the Sync token request failed: ${answer.status} ${body}`);
+    const response = await fetch(url, { headers });
+    const body = await response.text();
+    if (response.status === 200) return;
+    if (response.status !== 503 || tries === TOKEN_TRIES_MAX)
+      throw new Error(`the Sync token request failed: ${response.status} ${body}`);
     await step('waited to retry after a 503 from the token server', () => sleep(TOKEN_PAUSE_MS));
   }
 }

@@ -7,9 +7,9 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { delimiter, dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { withoutOwnSettings } from './own-settings.ts';
-import { type Destination, leadThrough } from './session/near-end.ts';
-import type { Machines, World } from './world.ts';
+import { sandboxEnvironment } from './own-settings.ts';
+import { type Destination, forwardThroughInstance } from './session/near-end.ts';
+import type { EmulatedAccount, Machines } from './world.ts';
 
 const COMMAND = join(import.meta.dirname, '../picl-idp.cjs');
 /** Contains the fake Session Manager plugin, which the AWS CLI and `picl-idp` invoke. */
@@ -18,11 +18,11 @@ const PLUGIN_FOLDER = join(import.meta.dirname, 'session');
 const LINES_KEPT = 20;
 
 /** A port forwarding destination, and the role of the instance to forward through. */
-interface FarEnd extends Destination {
+interface TunnelTarget extends Destination {
   readonly role: string;
 }
 
-export interface OperatorPlace {
+export interface OperatorWorkstation {
   /** Environment variables that make the AWS SDK and other clients use and trust the rehearsal. */
   readonly environment: Readonly<Record<string, string>>;
   /**
@@ -30,7 +30,7 @@ export interface OperatorPlace {
    * @returns the local HOST:PORT.
    * @throws Error if no instance with the role is running.
    */
-  session(farEnd: FarEnd): Promise<string>;
+  session(tunnel: TunnelTarget): Promise<string>;
   /**
    * Runs `picl-idp` as an operator would.
    * @param region sets AWS_REGION, for commands that read secrets by name.
@@ -41,10 +41,10 @@ export interface OperatorPlace {
 }
 
 /** @param authorityFile the CA bundle that programs in the sandbox trust. */
-export function openOperatorPlace(
-  { account }: Pick<World, 'account'>,
+export function openOperatorWorkstation(
+  { account }: Pick<EmulatedAccount, 'account'>,
   { machines, authorityFile }: { readonly machines: Pick<Machines, 'running'>; readonly authorityFile: string },
-): OperatorPlace {
+): OperatorWorkstation {
   const environment = {
     PATH: [PLUGIN_FOLDER, dirname(process.execPath), process.env['PATH']].join(delimiter),
     AWS_ACCESS_KEY_ID: 'operator',
@@ -55,7 +55,7 @@ export function openOperatorPlace(
     CURL_CA_BUNDLE: authorityFile,
     AWS_CA_BUNDLE: authorityFile,
   };
-  const farEnds: ChildProcess[] = [];
+  const tunnels: ChildProcess[] = [];
   return {
     environment,
     session: async ({ role, ...destination }) => {
@@ -63,16 +63,16 @@ export function openOperatorPlace(
       if (machine === undefined) throw new Error(`no ${role} instance is running to forward the session through`);
       const server = createServer().listen(0, '127.0.0.1');
       await once(server, 'listening');
-      const { port: near } = server.address() as AddressInfo;
-      farEnds.push(leadThrough(machine.name, server, destination));
-      return `127.0.0.1:${near}`;
+      const { port: localPort } = server.address() as AddressInfo;
+      tunnels.push(forwardThroughInstance(machine.name, server, destination));
+      return `127.0.0.1:${localPort}`;
     },
     picl: (parameters, onLine, region) => {
       const ofRegion = region === undefined ? {} : { AWS_REGION: region };
-      return run(parameters, { ...withoutOwnSettings(process.env), ...environment, ...ofRegion }, onLine);
+      return run(parameters, { ...sandboxEnvironment(process.env), ...environment, ...ofRegion }, onLine);
     },
     close: async () => {
-      for (const farEnd of farEnds) farEnd.kill();
+      for (const tunnel of tunnels) tunnel.kill();
     },
   };
 }
@@ -94,11 +94,11 @@ async function run(
       onLine(line);
     });
   }
-  const code = await endOf(child);
+  const code = await waitForExit(child);
   if (code !== 0) throw new Error(`picl-idp ${parameters.join(' ')} exited with ${code}:\n${last.join('\n')}`);
 }
 
-async function endOf(child: ChildProcess): Promise<number> {
+async function waitForExit(child: ChildProcess): Promise<number> {
   const [code] = await once(child, 'close');
   return Number(code ?? 1);
 }

@@ -6,7 +6,7 @@ import { withoutAwsSettings } from '../moto/moto.ts';
  * Removes AWS and proxy variables, which would send requests elsewhere. They are deleted because the AWS CLI rejects
  * empty values.
  */
-export function withoutOwnSettings(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+export function sandboxEnvironment(environment: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   const others = Object.entries(withoutAwsSettings(environment)).filter(
     ([name]) => !/^(https?|all)_proxy$/i.test(name),
   );

@@ -9,10 +9,10 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
-import { type Authority, INTERNET } from './world.ts';
+import { INTERNET, type RehearsalCa } from './world.ts';
 
 /** Caddy's default CA is Let's Encrypt. After a failure, it tries the staging environment first. */
-export const PUBLIC_AUTHORITY_NAMES = ['acme-v02.api.letsencrypt.org', 'acme-staging-v02.api.letsencrypt.org'];
+export const ACME_HOST_NAMES = ['acme-v02.api.letsencrypt.org', 'acme-staging-v02.api.letsencrypt.org'];
 
 const CADDY = 'usr/bin/caddy';
 /** The sandbox has a private `/run`. */
@@ -23,14 +23,14 @@ const FOLDER = '/run/public-authority';
  * requester from the internet.
  * @param images the root directories of the images.
  */
-export async function openPublicAuthority(
-  authority: Authority,
+export async function startAcmeCa(
+  authority: RehearsalCa,
   images: Iterable<string>,
 ): Promise<{ close(): Promise<void> }> {
   const program = [...images].map((root) => join(root, CADDY)).find((path) => existsSync(path));
   if (program === undefined) return { close: () => Promise.resolve() };
   await mkdir(FOLDER, { recursive: true, mode: 0o700 });
-  const own = await authority.issue(PUBLIC_AUTHORITY_NAMES);
+  const own = await authority.issue(ACME_HOST_NAMES);
   const files = {
     'root.pem': authority.certificate,
     'root.key': authority.privateKey,
@@ -43,7 +43,7 @@ export async function openPublicAuthority(
     env: { XDG_DATA_HOME: FOLDER, XDG_CONFIG_HOME: FOLDER, HOME: FOLDER },
     stdio: ['ignore', 'ignore', 'pipe'],
   });
-  if (child.stderr !== null) tellFaults(child.stderr);
+  if (child.stderr !== null) forwardErrors(child.stderr);
   return {
     close: async () => {
       if (child.exitCode !== null || child.signalCode !== null) return;
@@ -71,7 +71,7 @@ function configuration(): string {
     }
   }
 }
-${PUBLIC_AUTHORITY_NAMES.map((name) => `https://${name}`).join(', ')} {
+${ACME_HOST_NAMES.map((name) => `https://${name}`).join(', ')} {
   tls ${FOLDER}/own.pem ${FOLDER}/own.key
   rewrite /directory /acme/local/directory
   acme_server
@@ -80,7 +80,7 @@ ${PUBLIC_AUTHORITY_NAMES.map((name) => `https://${name}`).join(', ')} {
 }
 
 /** Forwards errors only. Caddy logs every issued certificate regardless of its log settings. */
-function tellFaults(lines: Readable): void {
+function forwardErrors(lines: Readable): void {
   createInterface({ input: lines }).on('line', (line) => {
     if (!/^\{"level":"(info|warn)"/.test(line)) process.stderr.write(`ACME CA: ${line}\n`);
   });

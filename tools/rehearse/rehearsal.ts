@@ -1,26 +1,26 @@
 /** Wires the emulated services into an empty AWS account. `first-start.ts` then deploys an environment into it. */
 
 import { explain } from '../../app/operator/explain.ts';
-import { type AssembledStack, placeOf } from '../../operator/assembly.ts';
+import { type AssembledStack, accountAndRegionOf } from '../../operator/assembly.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { startMoto } from '../moto/moto.ts';
 import { createDeployment } from '../trial/deploy.ts';
 import { prepareAccount } from '../trial/try-deploy.ts';
-import { createAuthority } from './authority.ts';
+import { createRehearsalCa } from './authority.ts';
 import { type Aws, openAws } from './aws/aws.ts';
-import { rememberInstances } from './aws/remembered.ts';
-import { openBalancers } from './balancers/balancers.ts';
-import { keepSecrets } from './kept.ts';
+import { withInstanceCache } from './aws/remembered.ts';
+import { startLoadBalancers } from './balancers/balancers.ts';
+import { saveSecrets } from './kept.ts';
 import { openMachines } from './machines/machines.ts';
-import { type Names, openNames } from './names/names.ts';
+import { type Dns, startDns } from './names/names.ts';
 import { openNetwork } from './network/network.ts';
-import { type OperatorPlace, openOperatorPlace } from './operator-place.ts';
-import { openPublicAuthority } from './public-authority.ts';
+import { type OperatorWorkstation, openOperatorWorkstation } from './operator-place.ts';
+import { startAcmeCa } from './public-authority.ts';
 import { createRefreshes, type Refreshes } from './refresh/refresh.ts';
-import { settleRoom } from './room.ts';
-import { openSearch } from './search/search.ts';
+import { configureSandbox } from './room.ts';
+import { startOpenSearchDomain } from './search/search.ts';
 import { createStacks, type RehearsedStacks } from './stacks.ts';
-import type { Balancers, Machines, Network, World } from './world.ts';
+import type { EmulatedAccount, LoadBalancers, Machines, Network } from './world.ts';
 
 export interface RehearsalOptions {
   readonly environment: Environment;
@@ -34,13 +34,13 @@ export interface RehearsalOptions {
 }
 
 export interface Rehearsal {
-  readonly world: World;
+  readonly world: EmulatedAccount;
   readonly network: Network;
   readonly machines: Machines;
-  readonly balancers: Balancers;
-  readonly names: Names;
+  readonly balancers: LoadBalancers;
+  readonly names: Dns;
   readonly aws: Aws;
-  readonly operator: OperatorPlace;
+  readonly operator: OperatorWorkstation;
   readonly stacks: RehearsedStacks;
   /** Resolves when OpenSearch has started, or at once if no stack declares it. @throws Error when it could not start */
   searchStarted(): Promise<void>;
@@ -55,19 +55,19 @@ export async function openRehearsal({
   folder,
   only,
 }: RehearsalOptions): Promise<Rehearsal> {
-  const { account } = placeOf(wanted);
-  const moto = rememberInstances(await startMoto({ accountId: account, managedPolicies: true }));
+  const { account } = accountAndRegionOf(wanted);
+  const moto = withInstanceCache(await startMoto({ accountId: account, managedPolicies: true }));
   await prepareAccount(moto, wanted, [environment.publicZone]);
   const deployment = createDeployment(moto, (changed) => refreshes.follow(changed));
-  const authority = await createAuthority();
-  const authorityFile = settleRoom(authority);
-  const world: World = { account, moto, registry: deployment.registry, authority };
+  const authority = await createRehearsalCa();
+  const authorityFile = configureSandbox(authority);
+  const world: EmulatedAccount = { account, moto, registry: deployment.registry, authority };
   const network = await openNetwork(world);
-  const balancers = await openBalancers(world, { network });
-  const names = await openNames(world, { balancers });
-  const publicAuthority = await openPublicAuthority(authority, images.values());
-  const search = followSearch(world, network);
-  const follow = inTurns(async () => {
+  const balancers = await startLoadBalancers(world, { network });
+  const names = await startDns(world, { balancers });
+  const acmeCa = await startAcmeCa(authority, images.values());
+  const search = manageOpenSearch(world, network);
+  const refreshRouting = coalesce(async () => {
     await balancers.refresh();
     await names.refresh();
   });
@@ -77,16 +77,16 @@ export async function openRehearsal({
     images,
     only,
     folder,
-    onChange: () => void follow().catch(tell),
+    onChange: () => void refreshRouting().catch(logError),
   });
   const settle = async () => {
     await network.refresh();
     search.follow();
-    await follow();
+    await refreshRouting();
   };
   const stacks = createStacks(deployment, settle);
   const refreshes: Refreshes = createRefreshes(world, { balancers, network, settle, say: stacks.say, only });
-  const keep = inTurns(() => keepSecrets(world, folder));
+  const persistSecrets = coalesce(() => saveSecrets(world, folder));
   const aws = await openAws(world, {
     machines,
     balancers,
@@ -94,16 +94,15 @@ export async function openRehearsal({
     refreshes,
     onCall: (call) => {
       moto.noteCall(call);
-      if (call.operation === 'PutSecretValue') keep().catch(tell);
+      if (call.operation === 'PutSecretValue') persistSecrets().catch(logError);
     },
   });
-  const operator = openOperatorPlace(world, { machines, authorityFile });
+  const operator = openOperatorWorkstation(world, { machines, authorityFile });
   return {
     ...{ world, network, machines, balancers, names, aws, operator, stacks },
     searchStarted: search.started,
     close: async () => {
-      for (const part of [operator, machines, aws, search, publicAuthority, names, balancers, network])
-        await part.close();
+      for (const part of [operator, machines, aws, search, acmeCa, names, balancers, network]) await part.close();
       await moto.stop();
     },
   };
@@ -112,8 +111,8 @@ export async function openRehearsal({
 /**
  * Starts and stops OpenSearch with its stack. Deploys do not wait for it, because log routers retry until it responds.
  */
-function followSearch(world: World, network: Network) {
-  let domain: ReturnType<typeof openSearch> | undefined;
+function manageOpenSearch(world: EmulatedAccount, network: Network) {
+  let domain: ReturnType<typeof startOpenSearchDomain> | undefined;
   const close = async () => {
     const opened = await domain?.catch(() => undefined);
     domain = undefined;
@@ -123,9 +122,9 @@ function followSearch(world: World, network: Network) {
     follow: () => {
       const isDeclared = world.registry.ofType('AWS::OpenSearchService::Domain').length > 0;
       if (isDeclared && domain === undefined) {
-        domain = openSearch(world, { network });
-        domain.catch(tell);
-      } else if (!isDeclared && domain !== undefined) void close().catch(tell);
+        domain = startOpenSearchDomain(world, { network });
+        domain.catch(logError);
+      } else if (!isDeclared && domain !== undefined) void close().catch(logError);
     },
     started: async () => void (await domain),
     close,
@@ -133,12 +132,12 @@ function followSearch(world: World, network: Network) {
 }
 
 /** Only logs the error, because the next refresh may succeed. */
-function tell(error: unknown): void {
+function logError(error: unknown): void {
   process.stderr.write(`rehearsal: ${explain(error)}\n`);
 }
 
 /** Prevents concurrent runs. All calls made during a run share one follow-up run. */
-function inTurns(run: () => Promise<void>): () => Promise<void> {
+function coalesce(run: () => Promise<void>): () => Promise<void> {
   let running = Promise.resolve();
   let next: Promise<void> | undefined;
   return () => {

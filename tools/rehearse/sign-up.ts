@@ -8,7 +8,7 @@ import { HTTPS_PORT, INBOX_PORT } from '../../lib/ports.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { type Credentials, signUpAndSync } from './journey.ts';
-import type { OperatorPlace } from './operator-place.ts';
+import type { OperatorWorkstation } from './operator-place.ts';
 import { INTERNET } from './world.ts';
 
 /** A placeholder. Token servers return this URL, but nothing connects to it. */
@@ -19,10 +19,10 @@ const STORAGE_NODE = 'https://storage.example.org';
  * @returns the user's credentials.
  */
 export async function signUp(
-  { environment, operator }: { readonly environment: Environment; readonly operator: OperatorPlace },
+  { environment, operator }: { readonly environment: Environment; readonly operator: OperatorWorkstation },
   onStep: (line: string) => void,
 ): Promise<Credentials> {
-  const places = {
+  const options = {
     accountsUrl: `https://${environment.accountsName}`,
     tokensUrl: `https://${environment.tokensName}/1.0/sync/1.5`,
     openInbox: async () =>
@@ -32,24 +32,24 @@ export async function signUp(
     // A single-instance environment already has its own storage service registered.
     addStorageNode: async () => ('oneMachine' in environment.shape ? undefined : addStorageNode(environment, operator)),
   };
-  return signUpAndSync(places, (step, milliseconds) => onStep(`${step} (${milliseconds} ms)`));
+  return signUpAndSync(options, (step, milliseconds) => onStep(`${step} (${milliseconds} ms)`));
 }
 
 /** Registers a storage node, which the token server needs before it can issue Sync tokens. */
-async function addStorageNode(environment: Environment, operator: OperatorPlace): Promise<void> {
+async function addStorageNode(environment: Environment, operator: OperatorWorkstation): Promise<void> {
   const { name: region } = primaryRegion(environment);
   const dbwriter = internalName(environment, 'dbwriter');
   const contact = await operator.session({ role: 'tokenserver', host: dbwriter, port: HTTPS_PORT });
-  const way = [
+  const connectionOptions = [
     ...['--dbwriter', `https://${dbwriter}`, '--contact', contact],
     ...['--operator-secret', `secretsmanager:picl-idp/${environment.name}/operator-dbwriter`],
   ];
   const nodes: string[] = [];
-  await operator.picl(['nodes', 'list', ...way], (line) => nodes.push(line), region);
+  await operator.picl(['nodes', 'list', ...connectionOptions], (line) => nodes.push(line), region);
   if (nodes.some((line) => line.includes(STORAGE_NODE))) return;
   const secret = `secretsmanager:picl-idp/${environment.name}/token-signing`;
   await operator.picl(
-    ['nodes', 'add', STORAGE_NODE, '--capacity', '1000', ...way, '--signing-secret', secret],
+    ['nodes', 'add', STORAGE_NODE, '--capacity', '1000', ...connectionOptions, '--signing-secret', secret],
     () => undefined,
     region,
   );

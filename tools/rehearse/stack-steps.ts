@@ -1,13 +1,13 @@
 /** Creates, updates, rolls back and deletes one stack, recording CloudFormation's statuses and events. */
 
 import type { AssembledStack } from '../../operator/assembly.ts';
-import type { Deployment, Fault } from '../trial/deploy.ts';
+import type { Deployment, ResourceFailure } from '../trial/deploy.ts';
 import type { DeployedStack, StackEvent } from './aws/deployment.ts';
 
 const STACK = 'AWS::CloudFormation::Stack';
-export const GONE = 'DELETE_COMPLETE';
+export const DELETE_COMPLETE = 'DELETE_COMPLETE';
 
-export interface Entry {
+export interface StackEntry {
   /** The deployed template, which is also the target of a rollback. */
   assembled: AssembledStack;
   readonly name: string;
@@ -24,34 +24,34 @@ export interface Entry {
 /** Each method resolves when the operation has finished. */
 export interface StackSteps {
   /** @returns the new stack and any resource errors from the emulator. */
-  create(stack: AssembledStack): Promise<{ readonly entry: Entry; readonly faults: readonly Fault[] }>;
+  create(stack: AssembledStack): Promise<{ readonly entry: StackEntry; readonly faults: readonly ResourceFailure[] }>;
   /** @throws Error if the update was rolled back, or the rollback failed. */
-  update(entry: Entry, stack: AssembledStack): Promise<void>;
-  goBack(entry: Entry, reason: string): Promise<void>;
-  remove(entry: Entry): Promise<void>;
+  update(entry: StackEntry, stack: AssembledStack): Promise<void>;
+  rollBack(entry: StackEntry, reason: string): Promise<void>;
+  remove(entry: StackEntry): Promise<void>;
 }
 
 /** @param onChange awaited after each change. */
 export function createStackSteps(deployment: Deployment, onChange: () => Promise<void>): StackSteps {
-  const remove = async (entry: Entry) => {
+  const remove = async (entry: StackEntry) => {
     const before = entry.status;
     const [used] = deployment.importsFrom(entry.assembled);
     if (used !== undefined) {
       // CloudFormation accepts the request, then detects the import and leaves the stack unchanged.
-      tell(entry, before, `Export ${used.name} cannot be deleted as it is in use by ${used.by.join(', ')}`);
+      setStatus(entry, before, `Export ${used.name} cannot be deleted as it is in use by ${used.by.join(', ')}`);
       return;
     }
-    tell(entry, 'DELETE_IN_PROGRESS');
+    setStatus(entry, 'DELETE_IN_PROGRESS');
     try {
       await deployment.remove(entry.assembled);
       await onChange();
-      tell(entry, GONE);
+      setStatus(entry, DELETE_COMPLETE);
     } catch (error) {
-      tell(entry, 'DELETE_FAILED', String(error));
+      setStatus(entry, 'DELETE_FAILED', String(error));
     }
   };
   /** @returns the resource errors from the emulator. */
-  const bring = async (entry: Entry, stack: AssembledStack) => {
+  const applyTemplate = async (entry: StackEntry, stack: AssembledStack) => {
     try {
       const faults = await deployment.deploy([stack]);
       entry.outputs = deployment.outputsOf(stack);
@@ -66,44 +66,46 @@ export function createStackSteps(deployment: Deployment, onChange: () => Promise
     const faults = await deployment.deploy([stack]);
     const entry = entryOf(stack, deployment);
     entry.outputs = deployment.outputsOf(stack);
-    if (faults.length === 0) tell(entry, 'CREATE_COMPLETE');
-    else tell(entry, 'CREATE_FAILED', faultsText(faults));
+    if (faults.length === 0) setStatus(entry, 'CREATE_COMPLETE');
+    else setStatus(entry, 'CREATE_FAILED', formatResourceErrors(faults));
     // The stack's instances boot immediately.
     await onChange();
     return { entry, faults };
   };
-  const goBack = async (entry: Entry, reason: string) => {
-    tell(entry, 'UPDATE_ROLLBACK_IN_PROGRESS', reason);
-    const faults = await bring(entry, entry.assembled);
-    if (faults.length === 0) tell(entry, 'UPDATE_ROLLBACK_COMPLETE');
-    else tell(entry, 'UPDATE_ROLLBACK_FAILED', faultsText(faults));
+  const rollBack = async (entry: StackEntry, reason: string) => {
+    setStatus(entry, 'UPDATE_ROLLBACK_IN_PROGRESS', reason);
+    const faults = await applyTemplate(entry, entry.assembled);
+    if (faults.length === 0) setStatus(entry, 'UPDATE_ROLLBACK_COMPLETE');
+    else setStatus(entry, 'UPDATE_ROLLBACK_FAILED', formatResourceErrors(faults));
   };
-  const update = async (entry: Entry, stack: AssembledStack) => {
+  const update = async (entry: StackEntry, stack: AssembledStack) => {
     if (isStuck(entry)) throw new Error(`${entry.name} is in ${entry.status} and cannot be updated`);
     entry.isCancelled = false;
-    tell(entry, 'UPDATE_IN_PROGRESS');
-    const faults = await bring(entry, stack);
+    setStatus(entry, 'UPDATE_IN_PROGRESS');
+    const faults = await applyTemplate(entry, stack);
     if (faults.length === 0 && !entry.isCancelled) {
       entry.assembled = stack;
-      tell(entry, 'UPDATE_COMPLETE');
+      setStatus(entry, 'UPDATE_COMPLETE');
       return;
     }
-    await goBack(entry, entry.isCancelled ? 'User Initiated' : faultsText(faults));
-    const why = [entry.isCancelled ? 'an operator cancelled its update' : '', faultsText(faults)].filter(Boolean);
+    await rollBack(entry, entry.isCancelled ? 'User Initiated' : formatResourceErrors(faults));
+    const why = [entry.isCancelled ? 'an operator cancelled its update' : '', formatResourceErrors(faults)].filter(
+      Boolean,
+    );
     throw new Error(`${entry.name} is in ${entry.status}:\n${why.join('\n')}`);
   };
-  return { create, update, goBack, remove };
+  return { create, update, rollBack, remove };
 }
 
 /**
  * Returns whether the stack cannot be updated, because an operation is in progress or a rollback or deletion has
  * failed.
  */
-export function isStuck({ status }: Entry): boolean {
+export function isStuck({ status }: StackEntry): boolean {
   return /_IN_PROGRESS$|(ROLLBACK|DELETE)_FAILED$/.test(status);
 }
 
-function tell(entry: Entry, status: string, reason?: string): void {
+function setStatus(entry: StackEntry, status: string, reason?: string): void {
   entry.status = status;
   if (reason === undefined) delete entry.reason;
   else entry.reason = reason;
@@ -111,13 +113,13 @@ function tell(entry: Entry, status: string, reason?: string): void {
   entry.events.push(reason === undefined ? about : { ...about, reason });
 }
 
-function entryOf(assembled: AssembledStack, deployment: Deployment): Entry {
+function entryOf(assembled: AssembledStack, deployment: Deployment): StackEntry {
   const { name, region } = assembled;
   const id = deployment.stackIdOf(assembled);
-  const stands = { createdAt: Date.now(), events: [], status: '', outputs: [], isCancelled: false };
-  return { assembled, name, region, id, ...stands };
+  const initialState = { createdAt: Date.now(), events: [], status: '', outputs: [], isCancelled: false };
+  return { assembled, name, region, id, ...initialState };
 }
 
-export function faultsText(faults: readonly Fault[]): string {
+export function formatResourceErrors(faults: readonly ResourceFailure[]): string {
   return faults.map(({ stack, id, type, message }) => `  ${stack}/${id} (${type}): ${message}`).join('\n');
 }

@@ -2,13 +2,13 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { AssembledStack } from '../../operator/assembly.ts';
-import type { Deployment, Fault } from '../trial/deploy.ts';
+import type { Deployment, ResourceFailure } from '../trial/deploy.ts';
 import { stacksInOrder } from '../trial/order.ts';
 import type { Deployment as Stacks } from './aws/deployment.ts';
-import { createStackSteps, type Entry, faultsText, GONE, isStuck } from './stack-steps.ts';
+import { createStackSteps, DELETE_COMPLETE, formatResourceErrors, isStuck, type StackEntry } from './stack-steps.ts';
 
 export interface RehearsedStacks extends Stacks {
-  readonly stacks: readonly Entry[];
+  readonly stacks: readonly StackEntry[];
   /**
    * Creates new stacks and updates existing ones. A failed update rolls back and aborts the deployment.
    * @throws Error that lists the rejected resources or the failed instance refresh.
@@ -21,14 +21,14 @@ export interface RehearsedStacks extends Stacks {
 /** @param onChange awaited after a stack is created, updated or deleted, to update the network and DNS. */
 export function createStacks(deployment: Deployment, onChange: () => Promise<void>): RehearsedStacks {
   const steps = createStackSteps(deployment, onChange);
-  const entries: Entry[] = [];
+  const entries: StackEntry[] = [];
   const listeners = new Set<(line: string) => void>();
   const say = (line: string) => listeners.forEach((one) => void one(line));
-  const standing = (name: string) => entries.find((one) => one.name === name && one.status !== GONE);
+  const findActive = (name: string) => entries.find((one) => one.name === name && one.status !== DELETE_COMPLETE);
   const deployAll = async (wanted: readonly AssembledStack[]) => {
-    const faults: Fault[] = [];
+    const faults: ResourceFailure[] = [];
     for (const stack of stacksInOrder(wanted)) {
-      const entry = standing(stack.name);
+      const entry = findActive(stack.name);
       if (entry === undefined) {
         const created = await steps.create(stack);
         entries.push(created.entry);
@@ -48,7 +48,7 @@ export function createStacks(deployment: Deployment, onChange: () => Promise<voi
     },
     delete: async ({ id }) => {
       const entry = entries.find((one) => one.id === id);
-      if (entry === undefined || entry.status === GONE || entry.status === 'DELETE_IN_PROGRESS') return;
+      if (entry === undefined || entry.status === DELETE_COMPLETE || entry.status === 'DELETE_IN_PROGRESS') return;
       if (entry.assembled.terminationProtection)
         throw new Error(`Stack [${entry.name}] cannot be deleted while TerminationProtection is enabled`);
       void steps.remove(entry);
@@ -63,13 +63,14 @@ export function createStacks(deployment: Deployment, onChange: () => Promise<voi
       const entry = entries.find((one) => one.id === id);
       if (entry?.status !== 'UPDATE_ROLLBACK_FAILED')
         throw new Error(`Stack:${id} is in ${entry?.status} state and can not continue rollback`);
-      void steps.goBack(entry, 'User Initiated');
+      void steps.rollBack(entry, 'User Initiated');
     },
     say,
     deploy: async (wanted, listener) => {
       listeners.add(listener);
       const faults = await deployAll(wanted).finally(() => listeners.delete(listener));
-      if (faults.length > 0) throw new Error(`the AWS emulator rejected these resources:\n${faultsText(faults)}`);
+      if (faults.length > 0)
+        throw new Error(`the AWS emulator rejected these resources:\n${formatResourceErrors(faults)}`);
     },
   };
 }

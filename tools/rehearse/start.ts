@@ -11,12 +11,12 @@ import { readAssembly, stacksOf } from '../../operator/assembly.ts';
 import type { TemplatesOptions } from '../../operator/options.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import { loadEnvironment } from '../../regions/environments.ts';
-import { fetchMoto } from '../moto/moto.ts';
+import { installMoto } from '../moto/moto.ts';
 import { fetchOpenSearch } from '../opensearch/server.ts';
-import { claimPlace, FOLDER, writePid } from './console/place.ts';
-import { readHost, unmetNeeds } from './host-needs.ts';
+import { lockRuntimeDirectory, RUNTIME_DIRECTORY, writePid } from './console/place.ts';
+import { readHost, unmetRequirements } from './host-needs.ts';
 import { prepareImages } from './images/images.ts';
-import { innerProcess, openRoom } from './room.ts';
+import { sandboxInitPid, startSandbox } from './room.ts';
 
 export interface StartOptions extends TemplatesOptions {
   readonly environment: string;
@@ -26,31 +26,31 @@ export interface StartOptions extends TemplatesOptions {
 
 const CACHE = resolve('.cache/rehearsal');
 /** The image cache directory. */
-export const IMAGES = `${CACHE}/images`;
+export const IMAGE_CACHE = `${CACHE}/images`;
 /** The prefix of temporary volume directories. It is followed by the PID of the owning process. */
-const ONCE = 'once-';
+const TEMP_PREFIX = 'once-';
 
 /** Resolves when the rehearsal exits. */
 export async function start({ environment, only, keep, assembly, json }: StartOptions): Promise<void> {
-  makeCache();
-  const unmet = unmetNeeds(readHost(CACHE));
+  createCacheDirectory();
+  const unmet = unmetRequirements(readHost(CACHE));
   if (unmet.length > 0) throw new Error(unmet.join('\n'));
-  await claimPlace();
+  await lockRuntimeDirectory();
   const stacks = stacksOf(readAssembly(assembly), environment);
   const { name: primary } = primaryRegion(loadEnvironment(environment));
   if (only !== undefined && only !== primary)
     throw new RangeError(`--only: got "${only}", allowed: ${primary}, which hosts OpenSearch and the mail sink`);
   const say = (line: string) => console.log(json ? JSON.stringify({ line }) : line);
-  const images = await prepareImages(stacks, { assembly, folder: IMAGES, onProgress: say });
+  const images = await prepareImages(stacks, { assembly, folder: IMAGE_CACHE, onProgress: say });
   if (images.size === 0) {
     throw new Error(`${environment} uses images that were baked on AWS, which cannot boot locally`);
   }
   // Download these first, because the sandbox has no network access.
   await fetchOpenSearch();
-  await fetchMoto();
-  removeLeftBehind();
+  await installMoto();
+  removeStaleDirectories();
   // Volumes are too large for a tmpfs, so they are stored on disk.
-  const folder = keep ? join(CACHE, environment) : mkdtempSync(join(CACHE, `${ONCE}${process.pid}-`));
+  const folder = keep ? join(CACHE, environment) : mkdtempSync(join(CACHE, `${TEMP_PREFIX}${process.pid}-`));
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const supervisor = [
     ...[process.execPath, '--disable-warning=ExperimentalWarning', `${import.meta.dirname}/supervisor.ts`],
@@ -59,11 +59,12 @@ export async function start({ environment, only, keep, assembly, json }: StartOp
     ...(only === undefined ? [] : ['--only', only]),
     ...(json ? ['--json'] : []),
   ];
-  const room = openRoom(FOLDER, supervisor);
-  if (room.pid !== undefined) writePid(room.pid);
+  const sandbox = startSandbox(RUNTIME_DIRECTORY, supervisor);
+  if (sandbox.pid !== undefined) writePid(sandbox.pid);
   // The sandbox's wrapper process ignores signals, so forward them to the supervisor.
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => pass(signal, room));
-  const [code] = await once(room, 'close');
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
+    process.on(signal, () => forwardSignal(signal, sandbox));
+  const [code] = await once(sandbox, 'close');
   if (!keep) rmSync(folder, { recursive: true, force: true });
   process.exitCode = Number(code ?? 1);
 }
@@ -72,26 +73,26 @@ export async function start({ environment, only, keep, assembly, json }: StartOp
  * Creates the cache directory. Under sudo, `.cache` must still belong to the checkout's owner, because other commands
  * write to it.
  */
-function makeCache(): void {
-  const made = mkdirSync(CACHE, { recursive: true });
+function createCacheDirectory(): void {
+  const created = mkdirSync(CACHE, { recursive: true });
   const { uid, gid } = statSync('.');
-  if (made !== undefined && made !== CACHE) chownSync(made, uid, gid);
+  if (created !== undefined && created !== CACHE) chownSync(created, uid, gid);
 }
 
 /** Deletes the temporary directories of rehearsals that were killed. */
-function removeLeftBehind(): void {
-  for (const left of readdirSync(CACHE)) {
-    const [once, pid = ''] = left.split('-');
-    if (`${once}-` !== ONCE || existsSync(`/proc/${pid}`)) continue;
-    rmSync(join(CACHE, left), { recursive: true, force: true });
+function removeStaleDirectories(): void {
+  for (const entry of readdirSync(CACHE)) {
+    const [once, pid = ''] = entry.split('-');
+    if (`${once}-` !== TEMP_PREFIX || existsSync(`/proc/${pid}`)) continue;
+    rmSync(join(CACHE, entry), { recursive: true, force: true });
   }
 }
 
 /** Forwards a signal to the sandbox's init process, or kills the sandbox if that process has not started yet. */
-function pass(signal: NodeJS.Signals, room: ChildProcess): void {
+function forwardSignal(signal: NodeJS.Signals, sandbox: ChildProcess): void {
   try {
-    process.kill(innerProcess(Number(room.pid)), signal);
+    process.kill(sandboxInitPid(Number(sandbox.pid)), signal);
   } catch {
-    room.kill('SIGKILL');
+    sandbox.kill('SIGKILL');
   }
 }

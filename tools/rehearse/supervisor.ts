@@ -7,14 +7,14 @@ import { readAssembly, stacksOf } from '../../operator/assembly.ts';
 import { servingRegions } from '../../regions/derived.ts';
 import { loadEnvironment } from '../../regions/environments.ts';
 import { createCommands } from './console/commands.ts';
-import { countOf, pictureOf } from './console/picture.ts';
+import { renderProgress, renderStatus } from './console/picture.ts';
 import { SOCKET, type Status } from './console/protocol.ts';
 import { serveConsole } from './console/server.ts';
 import { firstStart } from './first-start.ts';
 import { openRehearsal } from './rehearsal.ts';
 import { SHARED_FOLDER } from './room.ts';
 
-const COUNT_EVERY_MS = 10_000;
+const PROGRESS_INTERVAL_MS = 10_000;
 
 const { values } = parseArgs({
   options: {
@@ -36,12 +36,12 @@ const say = (line: string) =>
   process.stdout.write(values.json ? `${JSON.stringify({ seconds: elapsed(), line })}\n` : `${clock()}  ${line}\n`);
 const clock = () => `${Math.floor(elapsed() / 60)}:${String(elapsed() % 60).padStart(2, '0')}`;
 
-const ended = Promise.withResolvers<void>();
-let isEnding = false;
+const shutdown = Promise.withResolvers<void>();
+let isShuttingDown = false;
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) {
   process.on(signal, () => {
-    isEnding = true;
-    ended.resolve();
+    isShuttingDown = true;
+    shutdown.resolve();
   });
 }
 
@@ -62,12 +62,12 @@ let isReady = false;
 const commands = createCommands({ rehearsal, environment, images, stacksIn, progress: () => ({ isReady, step }) });
 const server = serveConsole(join(SHARED_FOLDER, SOCKET), commands);
 const status = async () => (await commands({ command: 'status' }, say)) as Status;
-let counted = countOf([]);
-const counting = setInterval(async () => {
-  const count = countOf((await status()).machines);
-  if (count !== counted) say(`  ${count}`);
-  counted = count;
-}, COUNT_EVERY_MS);
+let lastProgress = renderProgress([]);
+const progressTimer = setInterval(async () => {
+  const count = renderProgress((await status()).machines);
+  if (count !== lastProgress) say(`  ${count}`);
+  lastProgress = count;
+}, PROGRESS_INTERVAL_MS);
 try {
   const steps = firstStart(rehearsal, {
     environment,
@@ -79,27 +79,27 @@ try {
   for (const one of steps) {
     step = one.name;
     say(`$ ${one.name}`);
-    await Promise.race([one.run((line) => say(`  ${line}`)), ended.promise]);
-    if (isEnding) break;
+    await Promise.race([one.run((line) => say(`  ${line}`)), shutdown.promise]);
+    if (isShuttingDown) break;
   }
-  if (!isEnding) {
+  if (!isShuttingDown) {
     step = undefined;
     isReady = true;
-    if (!values.json) console.log(['', ...pictureOf(await status()), '', ...firstCommands(), ''].join('\n'));
+    if (!values.json) console.log(['', ...renderStatus(await status()), '', ...usageHints(), ''].join('\n'));
     say('ready');
   }
 } catch (error) {
   // Leave everything running for debugging.
   say(`FAULT in ${step}: ${explain(error)}`);
 }
-clearInterval(counting);
-await ended.promise;
+clearInterval(progressTimer);
+await shutdown.promise;
 say('ends');
 server.close();
 await rehearsal.close();
 process.exit();
 
-function firstCommands(): readonly string[] {
+function usageHints(): readonly string[] {
   const regions = values.only === undefined ? servingRegions(environment).map(({ name }) => name) : [values.only];
   return [
     'In another terminal, as root:',

@@ -70,7 +70,7 @@ export interface Machine {
   readonly pid: number | undefined;
 }
 
-export interface Ended {
+export interface CommandResult {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
@@ -83,7 +83,7 @@ export interface Machines {
    * Runs a shell command as root on an instance.
    * @throws RangeError if the instance is not running.
    */
-  run(instanceId: string, command: string, secondsMax: number): Promise<Ended>;
+  run(instanceId: string, command: string, secondsMax: number): Promise<CommandResult>;
   /** Kills an instance, like a hardware failure. Auto Scaling then replaces it. */
   kill(name: string): Promise<void>;
   /** Shuts down an instance and leaves it stopped until `start` is called. */
@@ -105,7 +105,7 @@ export interface TargetHealth {
 }
 
 /** One proxy per load balancer, each in a network namespace with the load balancer's addresses. */
-export interface Balancers {
+export interface LoadBalancers {
   /** Starts proxies for new load balancers, and applies changes to listeners, rules and targets. */
   refresh(): Promise<void>;
   health(): readonly TargetHealth[];
@@ -113,7 +113,7 @@ export interface Balancers {
 }
 
 /** The rehearsal's CA, which is trusted only inside the sandbox. */
-export interface Authority {
+export interface RehearsalCa {
   /** PEM. */
   readonly certificate: string;
   /** PEM. The emulated ACME server signs with this key. */
@@ -123,11 +123,11 @@ export interface Authority {
 }
 
 /** The dependencies that all components share. */
-export interface World {
+export interface EmulatedAccount {
   readonly account: string;
   readonly moto: Moto;
   readonly registry: ResourceRegistry;
-  readonly authority: Authority;
+  readonly authority: RehearsalCa;
 }
 
 /**

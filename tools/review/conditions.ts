@@ -1,12 +1,12 @@
 /** Finds changes that may fail depending on timing or account state, which the templates do not show. */
 
-import { type AssembledStack, members, type Properties } from '../../operator/assembly.ts';
-import { machineGroups } from '../../operator/machines.ts';
+import { type AssembledStack, asObject, type Properties } from '../../operator/assembly.ts';
+import { instanceGroups } from '../../operator/machines.ts';
 import { INSTANCE_TYPES } from '../../regions/aws-facts.ts';
 import type { Comparison } from '../guard/compare.ts';
 import { pairsOf } from '../guard/two-times.ts';
 import type { ReviewedEnvironment } from './environments.ts';
-import { mergeAlike, nameOfResource, namesText, placesText } from './words.ts';
+import { formatLocations, formatNames, mergeSimilar, nameOfResource } from './words.ts';
 
 export interface Condition {
   readonly what: string;
@@ -21,13 +21,13 @@ export function conditionsOf(
   environments: readonly ReviewedEnvironment[],
 ): readonly Condition[] {
   const all = [...comparison.before, ...comparison.after];
-  const processors = environments.filter(({ isEnvironment }) => isEnvironment).flatMap(moreProcessors);
+  const vcpus = environments.filter(({ isEnvironment }) => isEnvironment).flatMap(vcpuIncreases);
   return [
     ...changedVolumes(comparison),
-    ...shrinkingSearch(comparison),
-    ...mergeAlike(processors).map(({ text, group }) => ({
+    ...shrinkingOpenSearch(comparison),
+    ...mergeSimilar(vcpus).map(({ text, group }) => ({
       what: text,
-      where: placesText(group, all),
+      where: formatLocations(group, all),
     })),
   ];
 }
@@ -37,20 +37,20 @@ function changedVolumes(comparison: Comparison): readonly Condition[] {
     VOLUME_PROPERTIES.some((name) => old[name] !== now[name]),
   );
   if (changed.length === 0) return [];
-  const names = namesText(changed.map(({ id, resource, stack }) => nameOfResource(id, resource, stack)));
+  const names = formatNames(changed.map(({ id, resource, stack }) => nameOfResource(id, resource, stack)));
   const what = `The volumes of ${names} are modified in place. EC2 rejects this if a volume was modified within the last six hours.`;
-  return [{ what, where: placesText(changed, comparison.after) }];
+  return [{ what, where: formatLocations(changed, comparison.after) }];
 }
 
-function shrinkingSearch(comparison: Comparison): readonly Condition[] {
-  const size = (properties: Properties) => Number(members(properties['EBSOptions'])['VolumeSize'] ?? 0);
+function shrinkingOpenSearch(comparison: Comparison): readonly Condition[] {
+  const size = (properties: Properties) => Number(asObject(properties['EBSOptions'])['VolumeSize'] ?? 0);
   const changed = pairsOf(comparison, 'AWS::OpenSearchService::Domain').filter(({ old, now }) => size(now) < size(old));
   if (changed.length === 0) return [];
   const what = "The OpenSearch domain's volumes shrink. OpenSearch Service rejects this if the stored logs do not fit.";
-  return [{ what, where: placesText(changed, comparison.after) }];
+  return [{ what, where: formatLocations(changed, comparison.after) }];
 }
 
-function moreProcessors({ name, before, after }: ReviewedEnvironment) {
+function vcpuIncreases({ name, before, after }: ReviewedEnvironment) {
   return [...Map.groupBy(after, ({ region }) => region)].flatMap(([region, group]) => {
     const [stack] = group;
     const [from, to] = [before.filter((one) => one.region === region), group].map(processors);
@@ -62,7 +62,7 @@ function moreProcessors({ name, before, after }: ReviewedEnvironment) {
 
 /** Sums the vCPUs of all groups at maximum size. Unknown instance types count as zero. */
 function processors(stacks: readonly AssembledStack[]): number {
-  return machineGroups(stacks).reduce(
+  return instanceGroups(stacks).reduce(
     (sum, { instanceType, machinesMax }) => sum + machinesMax * (INSTANCE_TYPES[instanceType]?.vcpus ?? 0),
     0,
   );

@@ -25,12 +25,17 @@ export function connectionChanges(environments: readonly ReviewedEnvironment[]):
     const [before, after] = [topologies.before, topologies.after].map(({ flows }) =>
       flows.map((flow) => connectionOf(flow, name)),
     );
-    return [...differing(before ?? [], after ?? [], 'removed'), ...differing(after ?? [], before ?? [], 'added')];
+    return [
+      ...diffConnections(before ?? [], after ?? [], 'removed'),
+      ...diffConnections(after ?? [], before ?? [], 'added'),
+    ];
   });
 }
 
 function connectionOf({ from, to, fromPort, toPort, rules }: Flow, environment: string): Connection {
-  const [here, there] = [from, to].map((end) => (typeof end === 'string' ? undefined : end.stack.region));
+  const [sourceRegion, targetRegion] = [from, to].map((end) =>
+    typeof end === 'string' ? undefined : end.stack.region,
+  );
   const sender = rules.find(({ way }) => way === 'out') ?? rules[0];
   return {
     environment,
@@ -38,14 +43,17 @@ function connectionOf({ from, to, fromPort, toPort, rules }: Flow, environment: 
     to: endName(to),
     port: fromPort === toPort ? String(fromPort) : `${fromPort}-${toPort}`,
     why: sender?.why ?? '',
-    place: here === undefined || there === undefined || here === there ? (here ?? there ?? '') : `${here} to ${there}`,
+    place:
+      sourceRegion === undefined || targetRegion === undefined || sourceRegion === targetRegion
+        ? (sourceRegion ?? targetRegion ?? '')
+        : `${sourceRegion} to ${targetRegion}`,
   };
 }
 
 /**
  * Returns the connections that are missing from `others`, merged across regions. Rule descriptions are not compared.
  */
-function differing(
+function diffConnections(
   connections: readonly Connection[],
   others: readonly Connection[],
   change: ConnectionChange['change'],

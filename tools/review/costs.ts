@@ -25,7 +25,7 @@ export interface CostChange {
 }
 
 /** Smaller differences (dollars per month) are ignored. */
-const CENTS_MIN = 0.005;
+const TOLERANCE_DOLLARS = 0.005;
 
 export function costChanges(environments: readonly ReviewedEnvironment[]): readonly CostChange[] {
   return environments.filter(({ isEnvironment }) => isEnvironment).flatMap((one) => costChange(one) ?? []);
@@ -65,9 +65,11 @@ function costItems(before: EnvironmentCost | undefined, after: EnvironmentCost |
     .flatMap((group): readonly CostItem[] => {
       const [old, now] = [linesOf(before, group), linesOf(after, group)];
       const isSame = (line: CostLine, others: readonly CostLine[]) =>
-        others.some((other) => other.what === line.what && Math.abs(dollarsOf(other) - dollarsOf(line)) < CENTS_MIN);
-      const [gone, added] = [old.filter((line) => !isSame(line, now)), now.filter((line) => !isSame(line, old))];
-      if (gone.length + added.length === 0) return [];
+        others.some(
+          (other) => other.what === line.what && Math.abs(dollarsOf(other) - dollarsOf(line)) < TOLERANCE_DOLLARS,
+        );
+      const [removed, added] = [old.filter((line) => !isSame(line, now)), now.filter((line) => !isSame(line, old))];
+      if (removed.length + added.length === 0) return [];
       // The label shows only the most expensive line. The totals include all lines.
       const text = (lines: readonly CostLine[]) =>
         lines
@@ -76,13 +78,15 @@ function costItems(before: EnvironmentCost | undefined, after: EnvironmentCost |
           .map(amountText)
           .join('') || 'none';
       const sum = (lines: readonly CostLine[]) => lines.reduce((total, line) => total + dollarsOf(line), 0);
-      return [{ what: `${groupTitle(group)}: ${text(gone)} -> ${text(added)}`, before: sum(gone), after: sum(added) }];
+      return [
+        { what: `${groupTitle(group)}: ${text(removed)} -> ${text(added)}`, before: sum(removed), after: sum(added) },
+      ];
     })
     .sort((left, right) => Math.abs(right.after - right.before) - Math.abs(left.after - left.before));
 }
 
 function amountText({ what, quantity, price: { per } }: CostLine): string {
-  const figure = quantity.toLocaleString('en-US', { maximumFractionDigits: quantity < 10 ? 2 : 0 });
-  if (per === 'million') return `${figure} million ${what}`;
-  return per.startsWith('GB') ? `${figure} GB of ${what}` : `${figure} ${what}`;
+  const formatted = quantity.toLocaleString('en-US', { maximumFractionDigits: quantity < 10 ? 2 : 0 });
+  if (per === 'million') return `${formatted} million ${what}`;
+  return per.startsWith('GB') ? `${formatted} GB of ${what}` : `${formatted} ${what}`;
 }

@@ -4,9 +4,9 @@ import { type AssembledStack, keyOf, resourcesByKey, resourcesOf } from '../../o
 import type { Comparison } from '../guard/compare.ts';
 import { commandsOf, deletionCommands, deployOrder, type Wave } from '../guard/deploy-order.ts';
 import type { Refusal } from '../guard/refusal.ts';
-import { environmentOf, pairsOf, type TwoTimes, timesOfEnvironment } from '../guard/two-times.ts';
+import { type BeforeAfter, environmentOf, filterByEnvironment, pairsOf } from '../guard/two-times.ts';
 import { isNeverBaked, needsBake } from './images.ts';
-import type { MachineChange } from './machines.ts';
+import type { InstanceChange } from './machines.ts';
 import {
   atCommit,
   hasLogSearchChange,
@@ -30,10 +30,10 @@ export interface DeployStep {
   readonly account?: string;
 }
 
-export interface DeployParts {
+export interface DeployContext {
   /** Excludes changes that AWS rejects regardless of deploy order. */
   readonly comparison: Comparison;
-  readonly machines: readonly MachineChange[];
+  readonly machines: readonly InstanceChange[];
   readonly sources: SourceChanges;
   /** Whether the deploy bakes new images because the application code changed. Templates do not show this. */
   readonly isBaked: boolean;
@@ -51,71 +51,75 @@ const SUBSCRIPTION = 'AWS::SNS::Subscription';
 const NOT_IN_THE_APP = 'cdk deploy does not delete stacks that were removed from the app';
 
 /** @returns no steps if the environment's stacks, baked code and OpenSearch setup are all unchanged. */
-export function deploySteps(name: string, parts: DeployParts): readonly DeployStep[] {
-  const { comparison, sources, isBaked, base } = parts;
-  const times = timesOfEnvironment(comparison, name);
-  const { before, after } = times;
+export function deploySteps(name: string, context: DeployContext): readonly DeployStep[] {
+  const { comparison, sources, isBaked, base } = context;
+  const stackSets = filterByEnvironment(comparison, name);
+  const { before, after } = stackSets;
   const stacks = comparison.changes.stacks.flatMap(({ stack }) => after.find((one) => one.name === stack) ?? []);
   const gone = before.filter((stack) => !after.some((one) => one.name === stack.name));
   if (stacks.length + gone.length === 0 && !isBaked)
     return hasLogSearchChange(after, sources) ? [logsInitStep(name)] : [];
   if (after.length === 0) return removalSteps(name, before, base);
   return [
-    ...accountSteps(after, parts),
-    ...environmentSteps(name, { ...times, stacks, gone }, parts),
+    ...accountSteps(after, context),
+    ...environmentSteps(name, { ...stackSets, stacks, gone }, context),
     ...abandonedSteps(comparison.abandoned.filter((stack) => environmentOf(stack) === name)),
   ];
 }
 
-interface EnvironmentChange extends TwoTimes {
+interface EnvironmentChange extends BeforeAfter {
   /** The new or changed stacks. */
   readonly stacks: readonly AssembledStack[];
   /** The stacks that were removed from the app. */
   readonly gone: readonly AssembledStack[];
 }
 
-function environmentSteps(name: string, change: EnvironmentChange, parts: DeployParts): readonly DeployStep[] {
+function environmentSteps(name: string, change: EnvironmentChange, context: DeployContext): readonly DeployStep[] {
   const { before, after, gone } = change;
   if (after.every(({ environment }) => environment === undefined)) {
     const commands = ["npm run cdk:release -- deploy 'release-*'"];
     return [
       { commands, afterwards: 'this changes how images are baked and affects no running instance' },
-      ...goneSteps(gone),
+      ...removedStackSteps(gone),
     ];
   }
   if (before.length === 0 || (isNeverBaked(before) && !needsBake(after)))
-    return [...firstDeploySteps(name, after, parts), ...goneSteps(gone)];
+    return [...firstDeploySteps(name, after, context), ...removedStackSteps(gone)];
   const afterwards = `if ${name} has no instances yet, follow the first deploy in docs/aws.md instead of these steps`;
-  return [...(isNeverBaked(before) ? [{ commands: [], afterwards }] : []), ...updateSteps(name, change, parts)];
+  return [...(isNeverBaked(before) ? [{ commands: [], afterwards }] : []), ...updateSteps(name, change, context)];
 }
 
 /**
  * Also used after the first bake, because only stacks without instances can be deployed before it. Every command is
  * idempotent.
  */
-function firstDeploySteps(name: string, after: readonly AssembledStack[], parts: DeployParts): readonly DeployStep[] {
-  const times = { before: [], after };
+function firstDeploySteps(
+  name: string,
+  after: readonly AssembledStack[],
+  context: DeployContext,
+): readonly DeployStep[] {
+  const stackSets = { before: [], after };
   return [
-    ...bakeSteps(after, parts),
+    ...bakeSteps(after, context),
     { commands: ['npm run synth', `npx picl-idp doctor ${name} --fix`] },
-    ...secretSteps(name, times),
+    ...secretSteps(name, stackSets),
     { commands: [`npx cdk deploy '${name}-*'`] },
-    ...mailboxSteps(times),
-    ...logsSteps(name, times, parts),
-    ...ringJoinSteps(name, times),
+    ...subscriptionSteps(stackSets),
+    ...logsSteps(name, stackSets, context),
+    ...ringJoinSteps(name, stackSets),
   ];
 }
 
-function updateSteps(name: string, change: EnvironmentChange, parts: DeployParts): readonly DeployStep[] {
-  const { comparison, isBaked, migrations, base } = parts;
+function updateSteps(name: string, change: EnvironmentChange, context: DeployContext): readonly DeployStep[] {
+  const { comparison, isBaked, migrations, base } = context;
   const { after, gone } = change;
   // The bake changes the AMI id in every stack that still has a placeholder.
   const stacks = after.filter((stack) => change.stacks.includes(stack) || needsBake([stack]));
   const refusals = refusalsIn(name, comparison);
-  const remade = after.filter((stack) => refusals.some((refusal) => isRemadeFor(refusal, stack)));
+  const recreated = after.filter((stack) => refusals.some((refusal) => isRecreatedFor(refusal, stack)));
   const order = refusals.some(({ isMatterOfOrder }) => isMatterOfOrder) ? deployOrder(change) : undefined;
-  const deployed = after.filter((stack) => stacks.includes(stack) || remade.includes(stack));
-  const look = lookAt(after);
+  const deployed = after.filter((stack) => stacks.includes(stack) || recreated.includes(stack));
+  const look = postDeployCheck(after);
   const baking = isBaked ? [bakingStep(name, look)] : [];
   const joining = ringJoinSteps(name, change);
   // `cluster migrate` needs all planned nodes up, and has to run before the services are deployed.
@@ -125,33 +129,36 @@ function updateSteps(name: string, change: EnvironmentChange, parts: DeployParts
   const deployNodes = `npx cdk deploy ${joinLayers.map((layer) => `'${name}-*-${layer}'`).join(' ')}`;
   return [
     ...ringRemoveSteps(name, change, base),
-    ...bakeSteps(after, parts),
+    ...bakeSteps(after, context),
     stacks.length === 0
       ? { commands: ['npm run synth'] }
       : { commands: ['npm run synth', `npx cdk diff ${selector(name, stacks)}`], afterwards: 'review the diff' },
     ...secretSteps(name, change),
     ...(joinsFirst ? [{ commands: [deployNodes] }, ...joining] : []),
     ...migrationSteps(name, migrations),
-    ...(remade.length === 0
+    ...(recreated.length === 0
       ? []
       : [
           {
-            commands: remade.flatMap(deletionCommands),
+            commands: recreated.flatMap(deletionCommands),
             afterwards: 'the next deploy recreates the alarms; email subscribers must confirm again',
           },
         ]),
     ...(order === undefined
-      ? [...(isBaked ? baking : regionSteps(name, deployed, { machines: parts.machines, look })), ...goneSteps(gone)]
+      ? [
+          ...(isBaked ? baking : regionSteps(name, deployed, { machines: context.machines, look })),
+          ...removedStackSteps(gone),
+        ]
       : [...orderSteps(order, { waiting: deployed, all: after }), ...baking]),
-    ...mailboxSteps(change),
+    ...subscriptionSteps(change),
     ...volumeSteps(change),
-    ...logsSteps(name, change, parts),
+    ...logsSteps(name, change, context),
     ...(joinsFirst ? [] : joining),
-    ...ringRestartSteps(name, change, parts),
+    ...ringRestartSteps(name, change, context),
   ];
 }
 
-function hasNewStack({ before, after }: TwoTimes, layer: string): boolean {
+function hasNewStack({ before, after }: BeforeAfter, layer: string): boolean {
   return after.some((stack) => stack.layer === layer && !before.some(({ name }) => name === stack.name));
 }
 
@@ -171,13 +178,13 @@ function abandonedSteps([first]: readonly AssembledStack[]): readonly DeployStep
 
 /** Steps for an environment that was removed from the app. Only the base commit still describes its resources. */
 function removalSteps(name: string, stacks: readonly AssembledStack[], base: string): readonly DeployStep[] {
-  if (stacks.some(({ terminationProtection }) => terminationProtection)) return goneSteps(stacks);
+  if (stacks.some(({ terminationProtection }) => terminationProtection)) return removedStackSteps(stacks);
   const commands = atCommit(base, ['npm run synth', `npm run destroy -- ${name}`]);
   return [{ commands, afterwards: `${NOT_IN_THE_APP}: until then ${name} runs and costs money` }];
 }
 
 /** Whether the workaround is to delete and redeploy this monitoring-only stack. */
-function isRemadeFor({ commands = [], isMatterOfOrder }: Refusal, stack: AssembledStack): boolean {
+function isRecreatedFor({ commands = [], isMatterOfOrder }: Refusal, stack: AssembledStack): boolean {
   return isMatterOfOrder !== true && deletionCommands(stack).every((command) => commands.includes(command));
 }
 
@@ -194,7 +201,9 @@ function orderSteps(
   return waves.map((wave) => {
     const commands = commandsOf(wave, all);
     if (wave.act === 'delete') return { commands, afterwards: NOT_IN_THE_APP };
-    return wave.stacks.some(({ layer }) => layer === 'services') ? { commands, afterwards: lookAt(all) } : { commands };
+    return wave.stacks.some(({ layer }) => layer === 'services')
+      ? { commands, afterwards: postDeployCheck(all) }
+      : { commands };
   });
 }
 
@@ -214,7 +223,7 @@ function selector(environment: string, stacks: readonly AssembledStack[]): strin
 function regionSteps(
   name: string,
   stacks: readonly AssembledStack[],
-  { machines, look }: { readonly machines: readonly MachineChange[]; readonly look: string },
+  { machines, look }: { readonly machines: readonly InstanceChange[]; readonly look: string },
 ): readonly DeployStep[] {
   if (stacks.length === 0) return [];
   const rolled = machines.filter(({ renewal, environments }) => renewal === 'rolled' && environments.includes(name));
@@ -233,11 +242,11 @@ function regionSteps(
 }
 
 /** Only email subscriptions need a confirmation. */
-function mailboxSteps({ before, after }: TwoTimes): readonly DeployStep[] {
+function subscriptionSteps({ before, after }: BeforeAfter): readonly DeployStep[] {
   const known = resourcesByKey(before, SUBSCRIPTION);
-  const mailboxes = resourcesOf(after, SUBSCRIPTION).flatMap((place) => {
-    const { Protocol: protocol, Endpoint: endpoint } = place.resource.Properties ?? {};
-    const isNew = known.get(keyOf(place))?.resource.Properties?.['Endpoint'] !== endpoint;
+  const mailboxes = resourcesOf(after, SUBSCRIPTION).flatMap((entry) => {
+    const { Protocol: protocol, Endpoint: endpoint } = entry.resource.Properties ?? {};
+    const isNew = known.get(keyOf(entry))?.resource.Properties?.['Endpoint'] !== endpoint;
     return protocol === 'email' && isNew ? [String(endpoint)] : [];
   });
   if (mailboxes.length === 0) return [];
@@ -245,8 +254,10 @@ function mailboxSteps({ before, after }: TwoTimes): readonly DeployStep[] {
   return [{ commands: [], afterwards }];
 }
 
-function volumeSteps(times: TwoTimes): readonly DeployStep[] {
-  const grown = pairsOf(times, 'AWS::EC2::Volume').filter(({ old, now }) => Number(now['Size']) > Number(old['Size']));
+function volumeSteps(stackSets: BeforeAfter): readonly DeployStep[] {
+  const grown = pairsOf(stackSets, 'AWS::EC2::Volume').filter(
+    ({ old, now }) => Number(now['Size']) > Number(old['Size']),
+  );
   if (grown.length === 0) return [];
   const afterwards =
     'the volumes are larger now; each file system grows when its instance next starts, or immediately with xfs_growfs (see docs/runbook.md)';
@@ -254,14 +265,14 @@ function volumeSteps(times: TwoTimes): readonly DeployStep[] {
 }
 
 /** Deletes stacks that were removed from the app, importers first. The CDK would leave them running and billed. */
-function goneSteps(gone: readonly AssembledStack[]): readonly DeployStep[] {
+function removedStackSteps(gone: readonly AssembledStack[]): readonly DeployStep[] {
   if (gone.length === 0) return [];
   const waves = deployOrder({ before: gone, after: [] }) ?? [{ stacks: gone.toReversed() }];
   return [{ commands: waves.flatMap(({ stacks }) => stacks.flatMap(deletionCommands)), afterwards: NOT_IN_THE_APP }];
 }
 
 /** Returns the check to make after a deploy. @param stacks the stacks of one environment. */
-function lookAt(stacks: readonly AssembledStack[]): string {
+function postDeployCheck(stacks: readonly AssembledStack[]): string {
   const [dashboard] = resourcesOf(stacks, 'AWS::CloudWatch::Dashboard');
   const name = dashboard?.resource.Properties?.['DashboardName'];
   if (name === undefined) return 'check that you can still sign in';

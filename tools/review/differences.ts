@@ -1,7 +1,7 @@
 /** Diffs two versions of a template value and returns each difference with its path. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { members, type Properties, type TemplateValue } from '../../operator/assembly.ts';
+import { asObject, type Properties, type TemplateValue } from '../../operator/assembly.ts';
 
 export interface Difference {
   /** For example `EBSOptions.VolumeSize`, or `Tags.CostCenter`. */
@@ -48,7 +48,7 @@ function fieldsOf(value: TemplateValue | undefined, path: string): Properties | 
   if (isPlainObject(value)) return value;
   if (!path.endsWith('Tags')) return undefined;
   if (value === undefined) return {};
-  const tags = Array.isArray(value) ? value.map(members) : undefined;
+  const tags = Array.isArray(value) ? value.map(asObject) : undefined;
   if (tags === undefined || !tags.every(({ Key: key }) => typeof key === 'string')) return undefined;
   return Object.fromEntries(tags.map(({ Key: key, Value: text = '' }) => [key, text]));
 }

@@ -1,10 +1,10 @@
 /** Loads the stacks and topology model, before and after, of each environment that a change affects. */
 
-import { environmentOf, type TwoTimes, timesOfEnvironment } from '../guard/two-times.ts';
+import { type BeforeAfter, environmentOf, filterByEnvironment } from '../guard/two-times.ts';
 import { readTopology, type Topology } from '../topology/model.ts';
-import { type ReleasesOfBoth, withDefaults } from './releases.ts';
+import { type ReleasesBeforeAfter, withDefaults } from './releases.ts';
 
-export interface ReviewedEnvironment extends TwoTimes {
+export interface ReviewedEnvironment extends BeforeAfter {
   readonly name: string;
   /** False for the `releases` pseudo-environment, which bakes the shared images. */
   readonly isEnvironment: boolean;
@@ -15,25 +15,25 @@ export interface ReviewedEnvironment extends TwoTimes {
 
 /** @param changed names of the stacks that differ. */
 export function reviewedEnvironments(
-  { before, after }: TwoTimes,
+  { before, after }: BeforeAfter,
   changed: readonly string[],
-  releases: ReleasesOfBoth,
+  releases: ReleasesBeforeAfter,
 ): readonly ReviewedEnvironment[] {
   const stacks = [...before, ...after].filter(({ name }) => changed.includes(name));
   return [...new Set(stacks.map(environmentOf))].map((name) => {
-    const times = timesOfEnvironment({ before, after }, name);
+    const stackSets = filterByEnvironment({ before, after }, name);
     return {
       name,
       isEnvironment: stacks.some(({ environment }) => environment === name),
-      ...times,
-      ...readBoth(times, releases),
+      ...stackSets,
+      ...readTopologies(stackSets, releases),
     };
   });
 }
 
-function readBoth(
-  { before, after }: TwoTimes,
-  releases: ReleasesOfBoth,
+function readTopologies(
+  { before, after }: BeforeAfter,
+  releases: ReleasesBeforeAfter,
 ): Pick<ReviewedEnvironment, 'topologies' | 'unread'> {
   try {
     const old = { topology: readTopology(before), releases: releases.before };

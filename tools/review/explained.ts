@@ -1,8 +1,8 @@
 /** Strips the properties that the instance and permission sections already report, so that the rest can be listed. */
 
-import { items, keyOf, members, type Properties, type TemplateValue } from '../../operator/assembly.ts';
-import type { Pair } from '../guard/two-times.ts';
-import type { Machines } from '../topology/machines.ts';
+import { asArray, asObject, keyOf, type Properties, type TemplateValue } from '../../operator/assembly.ts';
+import type { ResourcePair } from '../guard/two-times.ts';
+import type { Instances } from '../topology/machines.ts';
 import { scriptOf } from '../topology/user-data.ts';
 import type { ReviewedEnvironment } from './environments.ts';
 import { resourcesWithPermissionChanges } from './permissions.ts';
@@ -15,7 +15,7 @@ const SETTING_LINE = /^[A-Z][A-Z0-9_]*=/;
 /** @returns a function that gives the old and the new properties of a resource, without what another section reports. */
 export function unexplainedProperties(
   environments: readonly ReviewedEnvironment[],
-): (pair: Pair) => readonly Properties[] {
+): (pair: ResourcePair) => readonly Properties[] {
   const topologies = environments.flatMap((environment) => environment.topologies ?? []);
   const old = new Map(topologies.flatMap(({ before }) => before.machines).map((machine) => [machine.key, machine]));
   const compared = topologies.flatMap(({ after }) => after.machines).filter(({ key }) => old.has(key));
@@ -34,13 +34,13 @@ export function unexplainedProperties(
   };
 }
 
-function zonesOf(machines: Machines | undefined): string {
+function zonesOf(machines: Instances | undefined): string {
   return [...new Set(machines?.subnets.map(({ zone }) => zone))].sort().join();
 }
 
 /** Keeps the user data lines that are not settings. */
 function withoutLaunchSettings(properties: Properties): Properties {
-  const data = members(properties['LaunchTemplateData']);
+  const data = asObject(properties['LaunchTemplateData']);
   const lines = scriptOf(data['UserData'])?.split('\n') ?? [];
   const commands = lines.filter((line) => line !== '' && !SETTING_LINE.test(line)).join('\n');
   return { ...properties, LaunchTemplateData: { ...omit(data, ['ImageId', 'InstanceType']), UserData: commands } };
@@ -48,7 +48,7 @@ function withoutLaunchSettings(properties: Properties): Properties {
 
 function withoutPermissions(properties: Properties): Properties {
   const rest = omit(properties, ['PermissionsBoundary', 'ManagedPolicyArns', 'Policies']);
-  const inline = items(properties['Policies']).map((policy) => members(policy)['PolicyDocument']);
+  const inline = asArray(properties['Policies']).map((policy) => asObject(policy)['PolicyDocument']);
   return {
     ...rest,
     ...Object.fromEntries(POLICY_PROPERTIES.map((name) => [name, unreadFields(properties[name])])),
@@ -58,8 +58,8 @@ function withoutPermissions(properties: Properties): Properties {
 
 /** Covers fields such as `NotAction`. `Sid` is ignored because it grants nothing. */
 function unreadFields(document: TemplateValue | undefined): readonly Properties[] {
-  return items(members(document)['Statement'])
-    .map((statement) => omit(members(statement), [...STATEMENT_FIELDS, 'Sid']))
+  return asArray(asObject(document)['Statement'])
+    .map((statement) => omit(asObject(statement), [...STATEMENT_FIELDS, 'Sid']))
     .filter((rest) => Object.keys(rest).length > 0);
 }
 

@@ -1,11 +1,11 @@
 /** Determines whether instances have a baked image, before and after a change. */
 
-import { type AssembledStack, members, resourcesOf, type StackResource } from '../../operator/assembly.ts';
+import { type AssembledStack, asObject, resourcesOf, type StackResource } from '../../operator/assembly.ts';
 import { isPlaceholderImage } from '../../regions/baked-images.ts';
 
 /** Returns the launch template's AMI id, or its reference to an image that the deploy bakes. */
 export function imageOf(launch: StackResource | undefined): string {
-  return String(members(launch?.resource.Properties?.['LaunchTemplateData'])['ImageId']);
+  return String(asObject(launch?.resource.Properties?.['LaunchTemplateData'])['ImageId']);
 }
 
 export function imagesIn(stacks: readonly AssembledStack[]): readonly string[] {

@@ -1,14 +1,14 @@
 /** Finds the instances that a change affects, and whether the deploy or an operator replaces them. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { type AssembledStack, members } from '../../operator/assembly.ts';
+import { type AssembledStack, asObject } from '../../operator/assembly.ts';
 import { isPlaceholderImage } from '../../regions/baked-images.ts';
-import type { Machines } from '../topology/machines.ts';
+import type { Instances } from '../topology/machines.ts';
 import { scriptOf } from '../topology/user-data.ts';
 import type { ReviewedEnvironment } from './environments.ts';
 import { isFirstBake } from './images.ts';
-import { settingsOfMachine } from './settings.ts';
-import { nameOfResource, namesText, placesText } from './words.ts';
+import { diffSettings } from './settings.ts';
+import { formatLocations, formatNames, nameOfResource } from './words.ts';
 
 /**
  * How the change reaches the instances. These values appear in `--json` output; `RENEWALS` in markdown.ts explains
@@ -16,7 +16,7 @@ import { nameOfResource, namesText, placesText } from './words.ts';
  */
 type Renewal = 'rolled' | 'one ends first' | 'by an operator' | 'raised by an operator' | 'next start' | 'none needed';
 
-export interface MachineChange {
+export interface InstanceChange {
   /** For example `webhead`, or `ring-1 … ring-6`. */
   readonly machines: string;
   readonly where: string;
@@ -26,7 +26,7 @@ export interface MachineChange {
   readonly renewal: Renewal;
 }
 
-interface Found extends Pick<MachineChange, 'changes' | 'renewal'> {
+interface GroupChange extends Pick<InstanceChange, 'changes' | 'renewal'> {
   readonly name: string;
   readonly stack: AssembledStack;
 }
@@ -35,10 +35,10 @@ const RING_NODE = 'ring-node';
 /** Launch template fields that have a dedicated description. */
 const REPORTED = ['ImageId', 'InstanceType', 'UserData'];
 
-export function machineChanges(
+export function instanceChanges(
   environments: readonly ReviewedEnvironment[],
   all: readonly AssembledStack[],
-): readonly MachineChange[] {
+): readonly InstanceChange[] {
   const found = environments.flatMap(({ topologies }) =>
     topologies === undefined ? [] : changesBetween(topologies.before.machines, topologies.after.machines),
   );
@@ -48,15 +48,15 @@ export function machineChanges(
       const byName = Map.groupBy(group, ({ name, stack }) => (/-\d+$/.test(name) ? `in ${stack.layer}` : name));
       const placed = [...byName.values()].map((sameName) => ({
         sameName,
-        where: placesText(sameName, all),
+        where: formatLocations(sameName, all),
       }));
-      return [...Map.groupBy(placed, ({ where }) => where)].flatMap(([where, groups]): readonly MachineChange[] => {
+      return [...Map.groupBy(placed, ({ where }) => where)].flatMap(([where, groups]): readonly InstanceChange[] => {
         const alike = groups.flatMap(({ sameName }) => sameName);
         const [first] = alike;
         if (first === undefined) return [];
         return [
           {
-            machines: namesText(alike.map(({ name }) => name)),
+            machines: formatNames(alike.map(({ name }) => name)),
             where,
             environments: [...new Set(alike.flatMap(({ stack }) => stack.environment ?? []))],
             changes: first.changes,
@@ -68,35 +68,37 @@ export function machineChanges(
   );
 }
 
-function changesBetween(before: readonly Machines[], after: readonly Machines[]): readonly Found[] {
-  const old = new Map(before.map((machine) => [machine.key, machine]));
+function changesBetween(before: readonly Instances[], after: readonly Instances[]): readonly GroupChange[] {
+  const old = new Map(before.map((instanceGroup) => [instanceGroup.key, instanceGroup]));
   const now = new Set(after.map(({ key }) => key));
   return [
-    ...after.flatMap((machine): readonly Found[] => {
-      const other = old.get(machine.key);
+    ...after.flatMap((instanceGroup): readonly GroupChange[] => {
+      const other = old.get(instanceGroup.key);
       if (other === undefined) {
-        const renewal = machine.role === RING_NODE ? 'raised by an operator' : 'none needed';
-        return [{ ...placed(machine), changes: ['new'], renewal }];
+        const renewal = instanceGroup.role === RING_NODE ? 'raised by an operator' : 'none needed';
+        return [{ ...placed(instanceGroup), changes: ['new'], renewal }];
       }
-      const started = launchChanges(other, machine);
-      const changes = [...started, ...groupChanges(other, machine)];
+      const started = launchChanges(other, instanceGroup);
+      const changes = [...started, ...groupChanges(other, instanceGroup)];
       if (changes.length === 0) return [];
-      const isRenewed = started.length > 0 && !isFirstBake(other.imageId, machine.imageId);
-      return [{ ...placed(machine), changes, renewal: isRenewed ? renewalOf(machine) : 'none needed' }];
+      const isRenewed = started.length > 0 && !isFirstBake(other.imageId, instanceGroup.imageId);
+      return [{ ...placed(instanceGroup), changes, renewal: isRenewed ? renewalOf(instanceGroup) : 'none needed' }];
     }),
     ...before
       .filter(({ key }) => !now.has(key))
-      .map((machine): Found => ({ ...placed(machine), changes: ['removed'], renewal: 'none needed' })),
+      .map(
+        (instanceGroup): GroupChange => ({ ...placed(instanceGroup), changes: ['removed'], renewal: 'none needed' }),
+      ),
   ];
 }
 
-function placed({ id, resource, stack }: Machines): Pick<Found, 'name' | 'stack'> {
+function placed({ id, resource, stack }: Instances): Pick<GroupChange, 'name' | 'stack'> {
   return { name: nameOfResource(id, resource, stack), stack };
 }
 
 /** Describes the changes that take effect only on a new instance. */
-function launchChanges(before: Machines, after: Machines): readonly string[] {
-  const settings = settingsOfMachine(before, after).length;
+function launchChanges(before: Instances, after: Instances): readonly string[] {
+  const settings = diffSettings(before, after).length;
   const others = Object.keys({ ...before.launchData, ...after.launchData })
     .filter((name) => !REPORTED.includes(name))
     .filter((name) => !isDeepStrictEqual(before.launchData[name], after.launchData[name]));
@@ -114,12 +116,12 @@ function imageChange(before: string, after: string): string {
   return isPlaceholderImage(after) ? 'an image that is not baked yet' : 'new AMI';
 }
 
-function scriptIn({ launchData }: Machines): string | undefined {
+function scriptIn({ launchData }: Instances): string | undefined {
   return scriptOf(launchData['UserData']);
 }
 
 /** Describes the Auto Scaling group changes that do not replace running instances. */
-function groupChanges(before: Machines, after: Machines): readonly string[] {
+function groupChanges(before: Instances, after: Instances): readonly string[] {
   const change = (what: string, from: number, to: number) =>
     from === to ? [] : [`${what} ${from} -> ${to} instances`];
   const [old, now] = [before, after].map(({ subnets }) => subnets.map(({ zone }) => zone));
@@ -133,9 +135,9 @@ function groupChanges(before: Machines, after: Machines): readonly string[] {
   ];
 }
 
-function renewalOf({ role, resource }: Machines): Renewal {
+function renewalOf({ role, resource }: Instances): Renewal {
   if (role === RING_NODE) return 'by an operator';
-  const refresh = members(resource.UpdatePolicy?.['AutoScalingInstanceRefresh']);
+  const refresh = asObject(resource.UpdatePolicy?.['AutoScalingInstanceRefresh']);
   if (Object.keys(refresh).length === 0) return 'next start';
-  return members(refresh['Preferences'])['MinHealthyPercentage'] === 0 ? 'one ends first' : 'rolled';
+  return asObject(refresh['Preferences'])['MinHealthyPercentage'] === 0 ? 'one ends first' : 'rolled';
 }

@@ -6,7 +6,7 @@ import { isBlocking } from '../guard/refusal.ts';
 import { costTable } from './cost-table.ts';
 import type { DeployStep } from './deploy-steps.ts';
 import type { LossLine } from './losses.ts';
-import type { MachineChange } from './machines.ts';
+import type { InstanceChange } from './machines.ts';
 import type { PermissionChange } from './permissions.ts';
 import type { RefusedLine } from './refused.ts';
 import type { DeployPlan, ProgramChange, Review } from './review.ts';
@@ -18,7 +18,7 @@ const LINES_MAX = 20;
 const PACKAGES_MAX = 6;
 
 /** Explains how each kind of change reaches the instances. */
-const RENEWALS: Readonly<Record<MachineChange['renewal'], string>> = {
+const RENEWALS: Readonly<Record<InstanceChange['renewal'], string>> = {
   rolled: 'The deploy replaces them a few at a time without reducing capacity.',
   'one ends first': 'The deploy terminates each instance before it launches the replacement.',
   'by an operator':
@@ -30,16 +30,16 @@ const RENEWALS: Readonly<Record<MachineChange['renewal'], string>> = {
 
 export function reviewMarkdown(review: Review): string {
   const { conditions, others, settings, costs, deploy } = review;
-  const parts: readonly (readonly [string, readonly string[]])[] = [
+  const sections: readonly (readonly [string, readonly string[]])[] = [
     ['Rejected by AWS', review.refused.filter((one) => !isBreaking(one)).flatMap(refusedTexts)],
     ['Breaking changes', review.refused.filter(isBreaking).flatMap(refusedTexts)],
     ['May fail', conditions.map(({ what, where }) => `- ${where}: ${what}`)],
     ['Lost or replaced', review.losses.map(lossText)],
-    ['Instances', [...programTexts(review.programs), ...review.machines.map(machineText)]],
-    ['Instance settings', capped(settings.map(settingText))],
-    ['Network access', inColours(review.connections.map(connectionText))],
-    ['IAM permissions', inColours(review.permissions.map(permissionText))],
-    ['Also changed', capped(others.map(({ what, change, where }) => `- ${what} (${where}): ${change}`))],
+    ['Instances', [...programTexts(review.programs), ...review.machines.map(instanceText)]],
+    ['Instance settings', collapseOverflow(settings.map(settingText))],
+    ['Network access', diffBlock(review.connections.map(connectionText))],
+    ['IAM permissions', diffBlock(review.permissions.map(permissionText))],
+    ['Also changed', collapseOverflow(others.map(({ what, change, where }) => `- ${what} (${where}): ${change}`))],
     ['Monthly cost', costTable(costs)],
     ['How to deploy it', deployTexts(deploy)],
   ];
@@ -57,7 +57,7 @@ export function reviewMarkdown(review: Review): string {
       '',
       `Could not compare the instances, settings, network access and permissions of ${environment}: ${reason}.`,
     ]),
-    ...parts.flatMap(([title, lines]) => (lines.length === 0 ? [] : ['', `## ${title}`, '', ...lines])),
+    ...sections.flatMap(([title, lines]) => (lines.length === 0 ? [] : ['', `## ${title}`, '', ...lines])),
     '',
   ].join('\n');
 }
@@ -73,13 +73,13 @@ function verdict({ isOfTemplates, base, refused, losses, deploy, programs }: Rev
   const isLossless = losses.every(({ lost }) => lost === undefined);
   const onlyBreaks = refused.filter(isBlocking).every(isBreaking);
   const where = `be deployed to ${stopped.join(' and ')}`;
-  const whole = onlyBreaks
+  const blockedText = onlyBreaks
     ? `**This must not ${where}: it is a breaking change.**`
     : `**This cannot ${where}: AWS will reject it.**`;
   const ordered = refused.filter(({ commands }) => commands !== undefined);
   const unless = `**${ordered.every(isBreaking) ? 'This is a breaking change' : 'AWS will reject this change'} unless you follow the steps below.**`;
   return [
-    ...(stopped.length > 0 ? [whole] : ordered.length > 0 ? [unless] : []),
+    ...(stopped.length > 0 ? [blockedText] : ordered.length > 0 ? [unless] : []),
     ...(refused.some(({ isAccepted }) => isAccepted)
       ? [`**\`${ACCEPTED_FILE}\` accepts changes that the guard would reject.**`]
       : []),
@@ -141,7 +141,7 @@ function recordedText({ environment, needsBake, release, commitsAhead }: Program
   return `  - ${environment} ${runs}: the next bake includes the changes.`;
 }
 
-function machineText({ machines, where, changes, renewal }: MachineChange): string {
+function instanceText({ machines, where, changes, renewal }: InstanceChange): string {
   return `- **${machines}** (${where}): ${changes.join(', ')}. ${RENEWALS[renewal]}`.trimEnd();
 }
 
@@ -164,11 +164,11 @@ function sign(change: 'added' | 'removed'): string {
 }
 
 /** Wraps lines that start with + or - in a `diff` block, which GitHub highlights. */
-function inColours(lines: readonly string[]): readonly string[] {
-  return lines.length === 0 ? [] : capped(lines, (some) => ['```diff', ...some, '```']);
+function diffBlock(lines: readonly string[]): readonly string[] {
+  return lines.length === 0 ? [] : collapseOverflow(lines, (some) => ['```diff', ...some, '```']);
 }
 
-function capped(lines: readonly string[], block = (some: readonly string[]) => some): readonly string[] {
+function collapseOverflow(lines: readonly string[], block = (some: readonly string[]) => some): readonly string[] {
   if (lines.length <= LINES_MAX) return block(lines);
   const rest = lines.slice(LINES_MAX);
   const summary = `<details><summary>${rest.length} more</summary>`;

@@ -3,17 +3,17 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type AssembledStack, keyOf, resourcesByKey, resourcesOf } from '../../operator/assembly.ts';
 import { majorsOf } from '../../operator/cluster/one-major.ts';
-import { type RingMember, replicasAdded, ringChanges, ringMembers } from '../guard/ring-members.ts';
-import { environmentOf, type TwoTimes } from '../guard/two-times.ts';
-import type { DeployParts, DeployStep } from './deploy-steps.ts';
+import { cassandraNodesIn, diffCassandraNodes, replicasAdded, type TemplateNode } from '../guard/ring-members.ts';
+import { type BeforeAfter, environmentOf } from '../guard/two-times.ts';
+import type { DeployContext, DeployStep } from './deploy-steps.ts';
 import { imageOf, isFirstBake } from './images.ts';
-import { namesText } from './words.ts';
+import { formatNames } from './words.ts';
 
 const SECRET = 'AWS::SecretsManager::Secret';
 const SEARCH_DOMAIN = 'AWS::OpenSearchService::Domain';
 
 /** @param times the stacks of one environment, as in the functions below. */
-export function secretSteps(name: string, { before, after }: TwoTimes): readonly DeployStep[] {
+export function secretSteps(name: string, { before, after }: BeforeAfter): readonly DeployStep[] {
   const known = resourcesByKey(before, SECRET);
   const declaring = after.filter(({ layer }) => layer === 'secrets');
   if (resourcesOf(declaring, SECRET).every((place) => known.has(keyOf(place)))) return [];
@@ -28,8 +28,8 @@ export function migrationSteps(name: string, migrations: readonly string[]): rea
 }
 
 /** Runs before the deploy, which would terminate the node's instance. */
-export function ringRemoveSteps(name: string, times: TwoTimes, base: string): readonly DeployStep[] {
-  const { removed } = ringChanges(times);
+export function ringRemoveSteps(name: string, stackSets: BeforeAfter, base: string): readonly DeployStep[] {
+  const { removed } = diffCassandraNodes(stackSets);
   const [only] = removed;
   if (only === undefined) return [];
   if (removed.length > 1) {
@@ -46,11 +46,11 @@ export function atCommit(commit: string, commands: readonly string[]): readonly 
 }
 
 /** Uses `cluster init` only for a new cluster, because it rejects empty nodes once a cluster has accounts. */
-export function ringJoinSteps(name: string, times: TwoTimes): readonly DeployStep[] {
-  const { added, kept } = ringChanges(times);
+export function ringJoinSteps(name: string, stackSets: BeforeAfter): readonly DeployStep[] {
+  const { added, kept } = diffCassandraNodes(stackSets);
   const firstBaked = kept.filter(({ old, now }) => isFirstBake(imageOf(old.launch), imageOf(now.launch)));
   const joining = [...added, ...firstBaked.map(({ now }) => now)];
-  if (joining.length > 0 && joining.length === ringMembers(times.after).length)
+  if (joining.length > 0 && joining.length === cassandraNodesIn(stackSets.after).length)
     return [{ commands: [`npx picl-idp cluster init ${name}`], afterwards: `this starts ${namesOf(joining)}` }];
   if (joining.length === 0 && !kept.some((pair) => replicasAdded(pair) > 0)) return [];
   const afterwards =
@@ -59,9 +59,9 @@ export function ringJoinSteps(name: string, times: TwoTimes): readonly DeploySte
 }
 
 /** A deploy never restarts a Cassandra node. Runs after `ring add`, since a roll needs all planned nodes healthy. */
-export function ringRestartSteps(name: string, times: TwoTimes, parts: DeployParts): readonly DeployStep[] {
+export function ringRestartSteps(name: string, stackSets: BeforeAfter, parts: DeployContext): readonly DeployStep[] {
   const { isBaked, sources } = parts;
-  const waiting = ringChanges(times)
+  const waiting = diffCassandraNodes(stackSets)
     .kept.filter(({ old, now }) => !isFirstBake(imageOf(old.launch), imageOf(now.launch)))
     .filter(({ old, now }) => isBaked || !isDeepStrictEqual(launchDataOf(old), launchDataOf(now)));
   if (waiting.length === 0) return [];
@@ -74,16 +74,16 @@ export function ringRestartSteps(name: string, times: TwoTimes, parts: DeployPar
   return [{ commands, afterwards: `this replaces the instances of ${names}, one at a time` }];
 }
 
-function launchDataOf({ launch }: RingMember): unknown {
+function launchDataOf({ launch }: TemplateNode): unknown {
   return launch?.resource.Properties?.['LaunchTemplateData'];
 }
 
-function namesOf(nodes: readonly RingMember[]): string {
-  return namesText(nodes.map(({ name }) => name));
+function namesOf(nodes: readonly TemplateNode[]): string {
+  return formatNames(nodes.map(({ name }) => name));
 }
 
 /** Whether `logs init` must apply a change that the templates do not show. */
-export function hasLogSearchChange(after: readonly AssembledStack[], sources: DeployParts['sources']): boolean {
+export function hasLogSearchChange(after: readonly AssembledStack[], sources: DeployContext['sources']): boolean {
   const [domain] = resourcesOf(after, SEARCH_DOMAIN);
   if (domain === undefined) return false;
   const name = environmentOf(domain.stack);
@@ -92,13 +92,17 @@ export function hasLogSearchChange(after: readonly AssembledStack[], sources: De
 }
 
 /** `logs init` is idempotent, so it is also named when the base commit does not record its settings. */
-export function logsSteps(name: string, times: TwoTimes, { comparison, sources }: DeployParts): readonly DeployStep[] {
-  const domains = resourcesOf(times.after, SEARCH_DOMAIN).map(keyOf);
+export function logsSteps(
+  name: string,
+  stackSets: BeforeAfter,
+  { comparison, sources }: DeployContext,
+): readonly DeployStep[] {
+  const domains = resourcesOf(stackSets.after, SEARCH_DOMAIN).map(keyOf);
   if (domains.length === 0) return [];
-  const known = resourcesByKey(times.before, SEARCH_DOMAIN);
+  const known = resourcesByKey(stackSets.before, SEARCH_DOMAIN);
   const isNew = (key: string) => !known.has(key) || comparison.changes.losses.some(({ resource }) => resource === key);
   const isUnknown = sources.operatorSettings.before === undefined;
-  return domains.some(isNew) || isUnknown || hasLogSearchChange(times.after, sources) ? [logsInitStep(name)] : [];
+  return domains.some(isNew) || isUnknown || hasLogSearchChange(stackSets.after, sources) ? [logsInitStep(name)] : [];
 }
 
 export function logsInitStep(name: string): DeployStep {

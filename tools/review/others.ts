@@ -2,8 +2,8 @@
 
 import {
   type AssembledStack,
+  asObject,
   keyOf,
-  members,
   type Properties,
   type Resource,
   resourcesByKey,
@@ -15,7 +15,7 @@ import { pairsOf } from '../guard/two-times.ts';
 import { type Difference, differences } from './differences.ts';
 import type { ReviewedEnvironment } from './environments.ts';
 import { unexplainedProperties } from './explained.ts';
-import { countText, mergeAlike, nameOfResource, namesText, placesText, typeText } from './words.ts';
+import { formatLocations, formatNames, formatTypeCounts, mergeSimilar, nameOfResource, typeText } from './words.ts';
 
 export interface OtherChange {
   /** For example `EC2 Volume ring-1 … ring-3`. */
@@ -25,7 +25,7 @@ export interface OtherChange {
   readonly where: string;
 }
 
-interface Found extends Difference {
+interface LocatedDifference extends Difference {
   /** For example `EC2 Volume`, or `stack`. */
   readonly type: string;
   readonly name: string;
@@ -33,7 +33,7 @@ interface Found extends Difference {
 }
 
 /** Lines about the same property or tag are merged if there are more than this many. */
-const ALIKE_MIN = 3;
+const MERGE_THRESHOLD = 3;
 /** Sections of a template whose entries are listed by name. */
 const NAMED_SECTIONS = ['Outputs', 'Parameters', 'Conditions', 'Rules', 'Mappings'];
 
@@ -47,14 +47,14 @@ export function otherChanges(
     found.filter(({ path }) => path.startsWith('Tags.')),
     ({ path, values }) => `${path} ${values}`,
   );
-  const widespread = [...byTag].filter(([, group]) => new Set(group.map(({ type }) => type)).size > ALIKE_MIN);
+  const widespread = [...byTag].filter(([, group]) => new Set(group.map(({ type }) => type)).size > MERGE_THRESHOLD);
   const merged = new Set(widespread.flatMap(([, group]) => group));
   return [
     ...linesOf(changedStacks(comparison), all),
     ...widespread.map(([change, group]) => ({
       what: `${group.length} resources`,
       change,
-      where: placesText(group, all),
+      where: formatLocations(group, all),
     })),
     ...newResources(comparison),
     ...linesOf(
@@ -64,48 +64,48 @@ export function otherChanges(
   ];
 }
 
-function linesOf(found: readonly Found[], all: readonly AssembledStack[]): readonly OtherChange[] {
+function linesOf(found: readonly LocatedDifference[], all: readonly AssembledStack[]): readonly OtherChange[] {
   return [...Map.groupBy(found, ({ type, path }) => `${type} ${path}`).values()].flatMap((own) => {
     const [first] = own;
     if (first === undefined) return [];
-    const alike = mergeAlike(own.map((one) => ({ ...one, text: one.values })));
-    return (alike.length > ALIKE_MIN ? [{ text: 'changes', group: own }] : alike).map(({ text, group }) => ({
-      what: `${first.type} ${namesText(group.map(({ name }) => name))}`,
+    const similar = mergeSimilar(own.map((one) => ({ ...one, text: one.values })));
+    return (similar.length > MERGE_THRESHOLD ? [{ text: 'changes', group: own }] : similar).map(({ text, group }) => ({
+      what: `${first.type} ${formatNames(group.map(({ name }) => name))}`,
       change: `${first.path} ${text}`.trim(),
-      where: placesText(group, all),
+      where: formatLocations(group, all),
     }));
   });
 }
 
 function newResources({ before, after }: Comparison): readonly OtherChange[] {
   const old = resourcesByKey(before);
-  const found = resourcesOf(after).filter((place) => !old.has(keyOf(place)));
+  const found = resourcesOf(after).filter((entry) => !old.has(keyOf(entry)));
   const byRegion = Map.groupBy(found, ({ stack }) => `${stack.environment} ${stack.region}`);
   const counted = [...byRegion.values()].map((group) => ({
-    text: countText(group.map(({ resource }) => resource.Type)),
+    text: formatTypeCounts(group.map(({ resource }) => resource.Type)),
     group,
   }));
-  return [...Map.groupBy(counted, ({ text }) => text)].map(([what, alike]) => ({
+  return [...Map.groupBy(counted, ({ text }) => text)].map(([what, similar]) => ({
     what,
     change: 'new',
-    where: placesText(
-      alike.flatMap(({ group }) => group),
+    where: formatLocations(
+      similar.flatMap(({ group }) => group),
       [...before, ...after],
     ),
   }));
 }
 
 /** Compares stack settings and all template sections except `Resources`. */
-function changedStacks({ before, after }: Comparison): readonly Found[] {
+function changedStacks({ before, after }: Comparison): readonly LocatedDifference[] {
   return after.flatMap((stack) => {
     const former = before.find(({ name }) => name === stack.name);
     if (former === undefined) return [];
     const [old, now] = [stackFields(former), stackFields(stack)];
     const name = `\`${stack.layer ?? stack.name}\``;
-    return Object.keys({ ...old, ...now }).flatMap((section): readonly Found[] => {
+    return Object.keys({ ...old, ...now }).flatMap((section): readonly LocatedDifference[] => {
       if (!NAMED_SECTIONS.includes(section))
         return differences(old[section], now[section], section).map((one) => ({ ...one, type: 'stack', name, stack }));
-      const [from, to] = [members(old[section]), members(now[section])];
+      const [from, to] = [asObject(old[section]), asObject(now[section])];
       return Object.keys({ ...from, ...to }).flatMap((entry) =>
         differences(from[entry], to[entry]).map((one) => ({ ...one, type: section, name: entry, stack })),
       );
@@ -123,7 +123,10 @@ function stackFields({ tags, terminationProtection, executionRoleArn, template }
   };
 }
 
-function changedProperties(comparison: Comparison, environments: readonly ReviewedEnvironment[]): readonly Found[] {
+function changedProperties(
+  comparison: Comparison,
+  environments: readonly ReviewedEnvironment[],
+): readonly LocatedDifference[] {
   const unexplained = unexplainedProperties(environments);
   return pairsOf(comparison).flatMap((pair) => {
     const { id, former, resource, stack } = pair;

@@ -2,11 +2,11 @@
 
 import { type AssembledStack, keyOf, type StackResource } from '../../operator/assembly.ts';
 import type { Topology } from '../topology/model.ts';
-import { resourceTitle, roleTitle, wordsOf } from '../topology/permissions-page.ts';
+import { operatorText, resourceTitle, roleTitle } from '../topology/permissions-page.ts';
 import { readableText, referenceName } from '../topology/readable.ts';
 import { readResourcePolicies, readRoles, type Statement } from '../topology/roles.ts';
 import type { ReviewedEnvironment } from './environments.ts';
-import { namesText, placesText } from './words.ts';
+import { formatLocations, formatNames } from './words.ts';
 
 export interface PermissionChange {
   readonly change: 'added' | 'removed';
@@ -24,7 +24,7 @@ export interface PermissionChange {
 }
 
 /** One action on one resource. */
-interface Right {
+interface Permission {
   readonly who: string;
   readonly rule: string;
   readonly action: string;
@@ -32,8 +32,8 @@ interface Right {
   readonly conditions: string;
 }
 
-interface Placed {
-  readonly right: Right;
+interface Grant {
+  readonly right: Permission;
   readonly stack: AssembledStack;
   /** The role or resource whose properties grant it. */
   readonly source: string;
@@ -47,13 +47,13 @@ export function permissionChanges(
   environments: readonly ReviewedEnvironment[],
   all: readonly AssembledStack[],
 ): readonly PermissionChange[] {
-  const { before, after } = rightsAtBothTimes(environments);
-  const changes = [...differing(before, after, 'removed', all), ...differing(after, before, 'added', all)];
+  const { before, after } = grantsBeforeAndAfter(environments);
+  const changes = [...diffGrants(before, after, 'removed', all), ...diffGrants(after, before, 'added', all)];
   // One boundary usually applies to all roles, and comes first since it limits every other line.
   const isAttached = ({ rule }: PermissionChange) => ATTACHED.some((start) => rule.startsWith(start));
   const attached = grouped(changes.filter(isAttached), ({ who: _, ...rest }) => rest).map(([rest, group]) => ({
     ...rest,
-    who: namesText(group.map(({ who }) => who)),
+    who: formatNames(group.map(({ who }) => who)),
     actions: [],
     resources: [],
   }));
@@ -62,22 +62,22 @@ export function permissionChanges(
 
 /** Returns the keys of the roles and resources that `permissionChanges` reports. */
 export function resourcesWithPermissionChanges(environments: readonly ReviewedEnvironment[]): ReadonlySet<string> {
-  const { before, after } = rightsAtBothTimes(environments);
+  const { before, after } = grantsBeforeAndAfter(environments);
   return new Set([...missingIn(before, after), ...missingIn(after, before)].map(({ source }) => source));
 }
 
-function rightsAtBothTimes(
+function grantsBeforeAndAfter(
   environments: readonly ReviewedEnvironment[],
-): Record<'before' | 'after', readonly Placed[]> {
+): Record<'before' | 'after', readonly Grant[]> {
   const read = environments.flatMap(({ topologies }) => topologies ?? []);
   return {
-    before: read.flatMap(({ before }) => rightsIn(before)),
-    after: read.flatMap(({ after }) => rightsIn(after)),
+    before: read.flatMap(({ before }) => grantsIn(before)),
+    after: read.flatMap(({ after }) => grantsIn(after)),
   };
 }
 
-function rightsIn({ stacks, values }: Topology): readonly Placed[] {
-  const ofRoles = readRoles(stacks, values, referenceName).flatMap((role) => {
+function grantsIn({ stacks, values }: Topology): readonly Grant[] {
+  const roleGrants = readRoles(stacks, values, referenceName).flatMap((role) => {
     const { stack, resource, managedPolicies, key: source } = role;
     const who = roleTitle(role);
     const boundary = resource.Properties?.['PermissionsBoundary'];
@@ -87,31 +87,31 @@ function rightsIn({ stacks, values }: Topology): readonly Placed[] {
     ];
     return [
       ...attached.map((rule) => ({ right: { who, rule, action: '', resource: '', conditions: '' }, stack, source })),
-      ...role.statements.flatMap((statement) => rightsOf(statement, who, role)),
+      ...role.statements.flatMap((statement) => expandStatement(statement, who, role)),
     ];
   });
-  const ofResources = readResourcePolicies(stacks, values, referenceName).flatMap(({ statements, ...place }) =>
+  const resourceGrants = readResourcePolicies(stacks, values, referenceName).flatMap(({ statements, ...place }) =>
     statements.flatMap((statement) =>
-      rightsOf(statement, resourceTitle(statements, { ...place, attribute: 'Ref' }), place),
+      expandStatement(statement, resourceTitle(statements, { ...place, attribute: 'Ref' }), place),
     ),
   );
-  return [...ofRoles, ...ofResources];
+  return [...roleGrants, ...resourceGrants];
 }
 
-function missingIn(rights: readonly Placed[], others: readonly Placed[]): readonly Placed[] {
-  const key = ({ right, stack }: Placed) => JSON.stringify([stack.environment, stack.region, right]);
+function missingIn(grants: readonly Grant[], others: readonly Grant[]): readonly Grant[] {
+  const key = ({ right, stack }: Grant) => JSON.stringify([stack.environment, stack.region, right]);
   const known = new Set(others.map(key));
-  return rights.filter((one) => !known.has(key(one)));
+  return grants.filter((one) => !known.has(key(one)));
 }
 
-function rightsOf(statement: Statement, who: string, place: StackResource): readonly Placed[] {
+function expandStatement(statement: Statement, who: string, place: StackResource): readonly Grant[] {
   const { stack } = place;
   const texts = (all: readonly string[]) => [...new Set(all.map((text) => readableText(text, stack)))];
   const verb = statement.effect === 'Deny' ? 'must not' : 'may';
   const principals = texts(statement.principals);
   const rule = principals.length === 0 ? verb : `lets ${principals.join(', ')}: ${verb}`;
   const conditions = statement.conditions
-    .map(({ operator, key, values }) => `${key} ${wordsOf(operator)} ${texts(values).join(' or ')}`)
+    .map(({ operator, key, values }) => `${key} ${operatorText(operator)} ${texts(values).join(' or ')}`)
     .join(' and ');
   return texts(statement.actions).flatMap((action) =>
     texts(statement.resources.length === 0 ? ['*'] : statement.resources).map((resource) => ({
@@ -122,17 +122,17 @@ function rightsOf(statement: Statement, who: string, place: StackResource): read
   );
 }
 
-function differing(
-  rights: readonly Placed[],
-  others: readonly Placed[],
+function diffGrants(
+  grants: readonly Grant[],
+  others: readonly Grant[],
   change: PermissionChange['change'],
   all: readonly AssembledStack[],
 ): readonly PermissionChange[] {
-  const holder = ({ right: { who }, stack }: Placed) => JSON.stringify([stack.environment, stack.region, who]);
+  const holder = ({ right: { who }, stack }: Grant) => JSON.stringify([stack.environment, stack.region, who]);
   const holders = new Set(others.map(holder));
-  const found = missingIn(rights, others);
+  const found = missingIn(grants, others);
   // A removed role or resource gets one line instead of a list of its permissions.
-  const isGone = (one: Placed) => change === 'removed' && !holders.has(holder(one));
+  const isGone = (one: Grant) => change === 'removed' && !holders.has(holder(one));
   const placed = distinct(
     found.filter((one) => !isGone(one)),
     all,
@@ -144,7 +144,7 @@ function differing(
     actions: [],
     resources: [],
     conditions: '',
-    where: placesText(group, all),
+    where: formatLocations(group, all),
   }));
   // Group the actions by resource, then merge resources that have the same actions.
   const byResource = grouped(placed, ({ action, ...rest }) => rest).map(([rest, group]) => ({
@@ -161,12 +161,12 @@ function differing(
 
 /** Deduplicates permissions and lists the environments and regions of each. */
 function distinct(
-  found: readonly Placed[],
+  found: readonly Grant[],
   all: readonly AssembledStack[],
-): readonly (Right & { readonly where: string })[] {
+): readonly (Permission & { readonly where: string })[] {
   return [...Map.groupBy(found, ({ right }) => JSON.stringify(right)).values()].flatMap((alike) => {
     const [first] = alike;
-    return first === undefined ? [] : [{ ...first.right, where: placesText(alike, all) }];
+    return first === undefined ? [] : [{ ...first.right, where: formatLocations(alike, all) }];
   });
 }
 

@@ -5,7 +5,7 @@ import { accountsSharingImages } from '../../regions/derived.ts';
 import type { Environments } from '../../regions/environments.ts';
 import { currentContentHashes } from '../images/current-images.ts';
 import type { DeployStep } from './deploy-steps.ts';
-import { namesText } from './words.ts';
+import { formatNames } from './words.ts';
 
 export interface RecordedState {
   /** Whether the newest recorded images were baked from these sources. */
@@ -50,7 +50,7 @@ export const REBAKE_STEP: DeployStep = {
 export function pinSteps(state: RecordedState | undefined): readonly DeployStep[] {
   const byImage = Map.groupBy(state?.nodesBehind ?? [], ({ newest }) => newest);
   if (byImage.size === 0) return [];
-  const pins = [...byImage].map(([id, nodes]) => `${namesText(nodes.map(({ name }) => name))} to ${id}`).join('; ');
+  const pins = [...byImage].map(([id, nodes]) => `${formatNames(nodes.map(({ name }) => name))} to ${id}`).join('; ');
   const afterwards = `Cassandra nodes keep their older image. To upgrade them, set \`image\` of ${pins}, and run this review again`;
   return [{ commands: [], afterwards }];
 }

@@ -3,8 +3,8 @@
 import { resourcesByKey } from '../../operator/assembly.ts';
 import type { Comparison } from '../guard/compare.ts';
 import type { Refusal } from '../guard/refusal.ts';
-import { environmentOf, timesOfEnvironment } from '../guard/two-times.ts';
-import { nameOfResource, namesText, placesText, typeText } from './words.ts';
+import { environmentOf, filterByEnvironment } from '../guard/two-times.ts';
+import { formatLocations, formatNames, nameOfResource, typeText } from './words.ts';
 
 export interface RefusedLine extends Omit<Refusal, 'resource'> {
   /** For example `EC2 Volume ring-1 … ring-6`. */
@@ -15,28 +15,28 @@ export interface RefusedLine extends Omit<Refusal, 'resource'> {
 }
 
 export function refusedLines({ before, after, abandoned, refusals }: Comparison): readonly RefusedLine[] {
-  const places = new Map([...resourcesByKey(before), ...resourcesByKey(after)]);
+  const entries = new Map([...resourcesByKey(before), ...resourcesByKey(after)]);
   const found = refusals.flatMap((refusal) => {
-    const place = places.get(refusal.resource);
-    if (place !== undefined) {
-      const { id, resource, stack } = place;
+    const entry = entries.get(refusal.resource);
+    if (entry !== undefined) {
+      const { id, resource, stack } = entry;
       return [{ refusal, stack, kind: typeText(resource.Type), name: nameOfResource(id, resource, stack) }];
     }
     const stack = [...after, ...abandoned].find(({ name }) => name === refusal.resource);
     return stack === undefined ? [] : [{ refusal, stack, kind: 'stack', name: `\`${stack.layer ?? stack.name}\`` }];
   });
-  const alike = Map.groupBy(found, ({ kind, refusal: { what, why, way, isAccepted } }) =>
+  const similar = Map.groupBy(found, ({ kind, refusal: { what, why, way, isAccepted } }) =>
     JSON.stringify([kind, what, why, way, isAccepted]),
   );
-  return [...alike.values()].flatMap((group) => {
+  return [...similar.values()].flatMap((group) => {
     const [first] = group;
     if (first === undefined) return [];
     const { resource: _, commands, ...rest } = first.refusal;
     return [
       {
         ...rest,
-        subject: `${first.kind} ${namesText(group.map(({ name }) => name))}`,
-        where: placesText(group, [...before, ...after]),
+        subject: `${first.kind} ${formatNames(group.map(({ name }) => name))}`,
+        where: formatLocations(group, [...before, ...after]),
         resources: group.map(({ refusal }) => refusal.resource),
         ...(commands === undefined ? {} : { commands: group.flatMap(({ refusal }) => refusal.commands ?? []) }),
       },
@@ -46,7 +46,7 @@ export function refusedLines({ before, after, abandoned, refusals }: Comparison)
 
 /** Returns the findings for one environment's stacks. */
 export function refusalsIn(name: string, comparison: Comparison): readonly Refusal[] {
-  const { before, after } = timesOfEnvironment(comparison, name);
+  const { before, after } = filterByEnvironment(comparison, name);
   const own = [...before, ...after, ...comparison.abandoned.filter((stack) => environmentOf(stack) === name)];
   return comparison.refusals.filter(({ resource }) => own.some((stack) => stack.name === resource.split('/')[0]));
 }

@@ -10,7 +10,7 @@ import { isPlaceholderImage } from '../../regions/baked-images.ts';
 import { RELEASES_FOLDER, releaseIn } from '../../regions/releases.ts';
 import type { RecordedImages, RecordedRelease } from '../../regions/schema.ts';
 import { tryGit } from '../git.ts';
-import type { TwoTimes } from '../guard/two-times.ts';
+import type { BeforeAfter } from '../guard/two-times.ts';
 import { SETTINGS_SNAPSHOT } from '../images/recorded-file.ts';
 import type { Topology } from '../topology/model.ts';
 import { imagesIn } from './images.ts';
@@ -24,7 +24,7 @@ export interface KnownRelease {
 /** Looks up the release in an AMI. */
 export type Releases = (imageId: string) => KnownRelease;
 
-export interface ReleasesOfBoth {
+export interface ReleasesBeforeAfter {
   readonly before: Releases;
   readonly after: Releases;
 }
@@ -34,7 +34,7 @@ const MIGRATIONS = 'app/storage/cassandra/migrations';
 const PINS = 'lib/image/pins.ts';
 const SERVICES = 'services';
 /** Placeholder for when the previous release's migrations are unknown. */
-const UNKNOWN_STEPS = 'any pending migrations';
+const UNKNOWN_MIGRATIONS = 'any pending migrations';
 
 /** Returns the lookup for the working tree. Does not depend on an up-to-date settings snapshot. */
 export function releasesNow(folder: string): Releases {
@@ -100,13 +100,13 @@ function withMigrations(release: KnownRelease | undefined, commit: string | unde
 }
 
 /** Lists the migrations that an environment's services newly require. Returns none for a first deploy. */
-export function newMigrations({ before, after }: TwoTimes, releases: ReleasesOfBoth): readonly string[] {
+export function newMigrations({ before, after }: BeforeAfter, releases: ReleasesBeforeAfter): readonly string[] {
   const running = serviceImages(before).filter((image) => !isPlaceholderImage(image));
   const [old, now] = [running.map(releases.before), serviceImages(after).map(releases.after)];
   if (old.length === 0) return [];
   const known = new Set(old.flatMap(({ migrations }) => migrations ?? []));
-  if (known.size === 0 && now.some(({ migrations = [] }) => migrations.length > 0)) return [UNKNOWN_STEPS];
-  return [...new Set(now.flatMap(({ migrations }) => migrations ?? []))].filter((step) => !known.has(step));
+  if (known.size === 0 && now.some(({ migrations = [] }) => migrations.length > 0)) return [UNKNOWN_MIGRATIONS];
+  return [...new Set(now.flatMap(({ migrations }) => migrations ?? []))].filter((migration) => !known.has(migration));
 }
 
 /** Returns the image references as written in the templates. Images baked during the deploy have no id yet. */
@@ -125,18 +125,18 @@ interface Released {
  * other side also knows its defaults or sets the value explicitly.
  */
 export function withDefaults({ topology, releases }: Released, other: Released): Topology {
-  const others = new Map(other.topology.machines.map((machine) => [machine.key, machine]));
-  const machines = topology.machines.map((machine) => {
-    const twin = others.get(machine.key);
-    if (twin === undefined) return machine;
-    const [own, known] = [releases(machine.imageId).settings, other.releases(twin.imageId).settings];
-    const files = Object.entries(machine.userData.files).map(([file, set]) => {
-      const isCompared = (name: string) => known !== undefined || name in (twin.userData.files[file] ?? {});
+  const others = new Map(other.topology.machines.map((group) => [group.key, group]));
+  const machines = topology.machines.map((group) => {
+    const counterpart = others.get(group.key);
+    if (counterpart === undefined) return group;
+    const [own, known] = [releases(group.imageId).settings, other.releases(counterpart.imageId).settings];
+    const files = Object.entries(group.userData.files).map(([file, set]) => {
+      const isCompared = (name: string) => known !== undefined || name in (counterpart.userData.files[file] ?? {});
       const defaults = Object.entries(defaultsOf(own?.[file] ?? {}));
       const unset = defaults.filter(([name]) => !(name in set) && isCompared(name));
       return [file, { ...set, ...Object.fromEntries(unset) }];
     });
-    return { ...machine, userData: { ...machine.userData, files: Object.fromEntries(files) } };
+    return { ...group, userData: { ...group.userData, files: Object.fromEntries(files) } };
   });
   return { ...topology, machines };
 }

@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Comparison } from '../guard/compare.ts';
 import { isBlocking } from '../guard/refusal.ts';
-import { environmentOf, pairsOf, RELEASES, type TwoTimes, timesOfEnvironment } from '../guard/two-times.ts';
+import { type BeforeAfter, environmentOf, filterByEnvironment, pairsOf, RELEASES } from '../guard/two-times.ts';
 import type { ReleaseLag } from '../images/release-lag.ts';
 import { type Condition, conditionsOf } from './conditions.ts';
 import { type ConnectionChange, connectionChanges } from './connections.ts';
@@ -13,7 +13,7 @@ import { differences } from './differences.ts';
 import { type ReviewedEnvironment, reviewedEnvironments } from './environments.ts';
 import { imagesIn, needsBake } from './images.ts';
 import { type LossLine, lossLines } from './losses.ts';
-import { type MachineChange, machineChanges } from './machines.ts';
+import { type InstanceChange, instanceChanges } from './machines.ts';
 import { hasLogSearchChange } from './operator-steps.ts';
 import { type OtherChange, otherChanges } from './others.ts';
 import { type PermissionChange, permissionChanges } from './permissions.ts';
@@ -53,7 +53,7 @@ export interface Review {
   readonly refused: readonly RefusedLine[];
   readonly conditions: readonly Condition[];
   readonly losses: readonly LossLine[];
-  readonly machines: readonly MachineChange[];
+  readonly machines: readonly InstanceChange[];
   readonly programs: ProgramChange | undefined;
   readonly settings: readonly SettingChange[];
   readonly connections: readonly ConnectionChange[];
@@ -69,18 +69,18 @@ export interface Review {
 export function reviewChange(base: string, comparison: Comparison, sources: SourceChanges): Review {
   // All other sections describe the change without its rejected parts.
   const rest = withoutRefused(comparison);
-  const left = rest ?? comparison;
-  const all = [...left.before, ...left.after];
+  const deployable = rest ?? comparison;
+  const all = [...deployable.before, ...deployable.after];
   const programs = programChange(comparison, sources);
   const changed = comparison.changes.stacks.map(({ stack }) => stack);
   // Changed code may have new defaults, even if no template changes.
   const seen = programs === undefined ? changed : all.map(({ name }) => name);
-  const environments = reviewedEnvironments(left, seen, sources.releases);
+  const environments = reviewedEnvironments(deployable, seen, sources.releases);
   const baked = programs?.baked ?? [];
   const deployed = all.filter(({ name }) => changed.includes(name)).map(environmentOf);
-  const machines = machineChanges(environments, all);
-  const searches = environmentNames(left).filter((name) =>
-    hasLogSearchChange(timesOfEnvironment(left, name).after, sources),
+  const machines = instanceChanges(environments, all);
+  const withOpenSearchChanges = environmentNames(deployable).filter((name) =>
+    hasLogSearchChange(filterByEnvironment(deployable, name).after, sources),
   );
   const waiting = (programs?.recorded ?? []).filter(({ needsBake }) => needsBake).map(({ environment }) => environment);
   // Release stacks come first, because environments may need the images that they bake.
@@ -89,16 +89,16 @@ export function reviewChange(base: string, comparison: Comparison, sources: Sour
     ...deployed,
     ...baked,
     ...waiting,
-    ...searches,
+    ...withOpenSearchChanges,
   ]);
   const plans = [...names].map((name): DeployPlan => {
     const isRefused = refusalsIn(name, comparison).some(isBlocking);
     const isKnown = !isRefused || rest !== undefined;
-    const migrations = newMigrations(timesOfEnvironment(left, name), sources.releases);
-    const parts = { comparison: left, machines, sources, isBaked: baked.includes(name), migrations, base };
+    const migrations = newMigrations(filterByEnvironment(deployable, name), sources.releases);
+    const context = { comparison: deployable, machines, sources, isBaked: baked.includes(name), migrations, base };
     const steps = waiting.includes(name)
-      ? [REBAKE_STEP, ...deploySteps(name, parts)]
-      : [...deploySteps(name, parts), ...pinSteps(sources.recorded.get(name))];
+      ? [REBAKE_STEP, ...deploySteps(name, context)]
+      : [...deploySteps(name, context), ...pinSteps(sources.recorded.get(name))];
     return { environment: name, isRefused, steps: isKnown ? steps : [] };
   });
   return {
@@ -106,21 +106,21 @@ export function reviewChange(base: string, comparison: Comparison, sources: Sour
     base,
     neverDeployed: comparison.accepted.neverDeployed,
     refused: refusedLines(comparison),
-    conditions: conditionsOf(left, environments),
-    losses: lossLines(left),
+    conditions: conditionsOf(deployable, environments),
+    losses: lossLines(deployable),
     machines,
     programs,
     settings: settingChanges(environments, all),
     connections: connectionChanges(environments),
     permissions: permissionChanges(environments, all),
-    others: [...operatorSettingChanges(sources), ...otherChanges(left, environments)],
+    others: [...operatorSettingChanges(sources), ...otherChanges(deployable, environments)],
     costs: costChanges(environments),
     deploy: withoutRepeatedSetup(plans),
-    unread: environments.flatMap(unreadOnes),
+    unread: environments.flatMap(parseFailures),
   };
 }
 
-function environmentNames({ after }: TwoTimes): readonly string[] {
+function environmentNames({ after }: BeforeAfter): readonly string[] {
   return [...new Set(after.flatMap(({ environment }) => environment ?? []))];
 }
 
@@ -134,7 +134,7 @@ function operatorSettingChanges({ operatorSettings: { before, after } }: SourceC
   );
 }
 
-function unreadOnes({ name, unread }: ReviewedEnvironment): Review['unread'] {
+function parseFailures({ name, unread }: ReviewedEnvironment): Review['unread'] {
   return unread === undefined ? [] : [{ environment: name, reason: unread }];
 }
 
@@ -142,19 +142,19 @@ function unreadOnes({ name, unread }: ReviewedEnvironment): Review['unread'] {
  * Whether an image's build steps or parent image changed. Compares contents, because snapshots mask the hashes in
  * names.
  */
-function areImagesMadeAnew(times: TwoTimes): boolean {
-  return pairsOf(times, 'AWS::ImageBuilder::Component', 'AWS::ImageBuilder::ImageRecipe').some(({ old, now }) =>
+function hasRecipeChanges(stackSets: BeforeAfter): boolean {
+  return pairsOf(stackSets, 'AWS::ImageBuilder::Component', 'AWS::ImageBuilder::ImageRecipe').some(({ old, now }) =>
     ['Data', 'ParentImage', 'Components', 'BlockDeviceMappings'].some((one) => !isDeepStrictEqual(old[one], now[one])),
   );
 }
 
 function programChange(comparison: Comparison, { programs, lags, recorded }: SourceChanges): ProgramChange | undefined {
-  const stacksOf = (name: string) => timesOfEnvironment(comparison, name).after;
+  const stacksOf = (name: string) => filterByEnvironment(comparison, name).after;
   const isRecorded = (name: string) => imagesIn(stacksOf(name)).some((image) => image.startsWith('ami-'));
-  const hasOtherRecipes = (name: string) =>
-    areImagesMadeAnew(timesOfEnvironment(comparison, isRecorded(name) ? RELEASES : name));
-  const hasOtherPrograms = programs.files + programs.packages.length > 0;
-  const affected = environmentNames(comparison).filter((name) => hasOtherPrograms || hasOtherRecipes(name));
+  const hasChangedRecipes = (name: string) =>
+    hasRecipeChanges(filterByEnvironment(comparison, isRecorded(name) ? RELEASES : name));
+  const hasChangedCode = programs.files + programs.packages.length > 0;
+  const affected = environmentNames(comparison).filter((name) => hasChangedCode || hasChangedRecipes(name));
   if (affected.length === 0) return undefined;
   const unbaked = affected.filter((name) => needsBake(stacksOf(name)));
   return {

@@ -1,9 +1,9 @@
 /** Lists changed instance settings by name. A template diff shows them only as changed user data. */
 
 import type { AssembledStack } from '../../operator/assembly.ts';
-import type { Machines } from '../topology/machines.ts';
+import type { Instances } from '../topology/machines.ts';
 import type { ReviewedEnvironment } from './environments.ts';
-import { mergeAlike, nameOfResource, namesText, placesText } from './words.ts';
+import { formatLocations, formatNames, mergeSimilar, nameOfResource } from './words.ts';
 
 interface Setting {
   /** The name of the settings file: a role, or `attach`. */
@@ -27,7 +27,7 @@ const CERTIFICATES_INVALID = 'this invalidates every certificate, since the new 
 const BACKEND_DEFAULT = 'memory';
 
 /** Compares an instance group's settings before and after. */
-export function settingsOfMachine(before: Machines, after: Machines): readonly Setting[] {
+export function diffSettings(before: Instances, after: Instances): readonly Setting[] {
   const [old, now] = [before.userData.files, after.userData.files];
   return [...new Set([...Object.keys(old), ...Object.keys(now)])].flatMap((of) => {
     const names = new Set([...Object.keys(old[of] ?? {}), ...Object.keys(now[of] ?? {})]);
@@ -49,22 +49,22 @@ export function settingChanges(
   const found = machines.flatMap((machine) => {
     const before = old.get(machine.key);
     if (before === undefined) return [];
-    return settingsOfMachine(before, machine).map((change) => ({
+    return diffSettings(before, machine).map((change) => ({
       text: JSON.stringify(change),
       stack: machine.stack,
       machine,
     }));
   });
-  const changes = mergeAlike(found).map(({ text, group }): SettingChange => {
+  const changes = mergeSimilar(found).map(({ text, group }): SettingChange => {
     const change = JSON.parse(text) as Setting;
     const stacks = group.map(({ stack }) => stack);
     const others = machines.filter(({ userData, stack }) => change.of in userData.files && stacks.includes(stack));
     const names = group.map(({ machine: { id, resource, stack } }) => nameOfResource(id, resource, stack));
-    const where = placesText(group, all);
+    const where = formatLocations(group, all);
     const warning = warningOf(change);
     return {
       ...change,
-      ...(others.length === group.length ? {} : { machines: namesText(names) }),
+      ...(others.length === group.length ? {} : { machines: formatNames(names) }),
       where,
       ...(warning === undefined ? {} : { warning }),
     };

@@ -3,14 +3,14 @@
 import type { AssembledStack } from '../../operator/assembly.ts';
 import { bootstrapCommand } from '../../operator/doctor/bootstrap.ts';
 import { BAKE_COMMAND } from '../../regions/baked-images.ts';
-import type { DeployParts, DeployStep } from './deploy-steps.ts';
+import type { DeployContext, DeployStep } from './deploy-steps.ts';
 import { needsBake } from './images.ts';
 
 const POLICY = 'picl-idp-deploy';
 const POLICY_DOCUMENT = '--policy-document file://docs/deploy-policy.json';
 
 /** @param stacks of one environment, after the change. */
-export function accountSteps(stacks: readonly AssembledStack[], parts: DeployParts): readonly DeployStep[] {
+export function accountSteps(stacks: readonly AssembledStack[], parts: DeployContext): readonly DeployStep[] {
   const [first] = stacks;
   if (first === undefined) return [];
   const { account } = first;
@@ -29,7 +29,7 @@ export function accountSteps(stacks: readonly AssembledStack[], parts: DeployPar
 }
 
 /** @param stacks of one environment, after the change. */
-export function bakeSteps(stacks: readonly AssembledStack[], { comparison }: DeployParts): readonly DeployStep[] {
+export function bakeSteps(stacks: readonly AssembledStack[], { comparison }: DeployContext): readonly DeployStep[] {
   if (!needsBake(stacks)) return [];
   const bakers = new Set(
     comparison.after.flatMap(({ environment, account }) => (environment === undefined ? account : [])),

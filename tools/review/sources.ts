@@ -7,13 +7,13 @@ import { type OperatorSettings, operatorSettingsOf } from '../guard/operator-set
 import { type ReleaseLag, releaseLag } from '../images/release-lag.ts';
 import { type ReleaseInputs, readReleaseInputs, readReleaseInputsAt } from '../release-inputs.ts';
 import { type RecordedState, readRecordedStates } from './recorded-images.ts';
-import { type ReleasesOfBoth, releasesAt, releasesNow } from './releases.ts';
+import { type ReleasesBeforeAfter, releasesAt, releasesNow } from './releases.ts';
 
 export interface SourceChanges {
   /** Changes to the files and packages that are bundled into a release. */
   readonly programs: ProgramChanges;
   /** The settings and migrations that each release expects. */
-  readonly releases: ReleasesOfBoth;
+  readonly releases: ReleasesBeforeAfter;
   /** Whether the CloudFormation execution policy changed. */
   readonly isDeployPolicyChanged: boolean;
   /** Whether the index template, retention policy or dashboard that `logs init` writes has changed. */

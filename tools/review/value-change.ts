@@ -7,15 +7,15 @@ const LIST_ITEMS_MIN = 3;
 
 /** @param from undefined for an added setting. @param to undefined for a removed setting. */
 export function valueChange(from: string | undefined, to: string | undefined): string {
-  if (from === undefined) return `is new: ${short(to ?? '')}`;
-  if (to === undefined) return `${short(from)} is removed`;
+  if (from === undefined) return `is new: ${formatValue(to ?? '')}`;
+  if (to === undefined) return `${formatValue(from)} is removed`;
   const [old, now] = [from, to].map(listOf);
-  if (old === undefined || now === undefined) return `${short(from)} -> ${short(to)}`;
-  const [added, gone] = [now.filter((one) => !old.includes(one)), old.filter((one) => !now.includes(one))];
-  if (added.length + gone.length === 0) return 'is reordered';
+  if (old === undefined || now === undefined) return `${formatValue(from)} -> ${formatValue(to)}`;
+  const [added, removed] = [now.filter((one) => !old.includes(one)), old.filter((one) => !now.includes(one))];
+  if (added.length + removed.length === 0) return 'is reordered';
   const parts = [
-    ...(gone.length === 0 ? [] : [`removes ${gone.map(short).join(', ')}`]),
-    ...(added.length === 0 ? [] : [`adds ${added.map(short).join(', ')}`]),
+    ...(removed.length === 0 ? [] : [`removes ${removed.map(formatValue).join(', ')}`]),
+    ...(added.length === 0 ? [] : [`adds ${added.map(formatValue).join(', ')}`]),
   ];
   return parts.join(' and ');
 }
@@ -30,7 +30,7 @@ function listOf(value: string): readonly string[] | undefined {
   return items.length >= LIST_ITEMS_MIN ? items : undefined;
 }
 
-function short(value: string): string {
+function formatValue(value: string): string {
   const text = value.length > VALUE_LENGTH_MAX ? `${value.slice(0, VALUE_LENGTH_MAX)}...` : value;
   // Format JSON and empty values as code, to set them apart from the surrounding text.
   return /^[\w@%+=:,./?*~-]+$/.test(text) ? text : `\`${text || '""'}\``;

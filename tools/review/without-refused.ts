@@ -15,11 +15,13 @@ export function withoutRefused(comparison: Comparison): Comparison | undefined {
   if (refused.size === 0) return comparison;
   const restored = pairsOf(comparison).filter((pair) => refused.has(keyOf(pair)));
   if (restored.length < refused.size) return undefined;
-  const remaining = after.map((stack) => {
-    const own = restored.filter((pair) => pair.stack === stack).map(({ id, former }) => [id, former] as const);
-    if (own.length === 0) return stack;
-    const resources = { ...stack.template.Resources, ...Object.fromEntries(own) };
+  const revertedStacks = after.map((stack) => {
+    const baseResources = restored
+      .filter((pair) => pair.stack === stack)
+      .map(({ id, former }) => [id, former] as const);
+    if (baseResources.length === 0) return stack;
+    const resources = { ...stack.template.Resources, ...Object.fromEntries(baseResources) };
     return { ...stack, template: { ...stack.template, Resources: resources } };
   });
-  return compareStacks({ before: [...before, ...abandoned], after: remaining }, accepted);
+  return compareStacks({ before: [...before, ...abandoned], after: revertedStacks }, accepted);
 }

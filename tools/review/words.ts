@@ -1,6 +1,6 @@
 /** Formats and merges the review's labels for resources, instances and locations. */
 
-import { type AssembledStack, members, type Resource, tagOf } from '../../operator/assembly.ts';
+import { type AssembledStack, asObject, type Resource, tagOf } from '../../operator/assembly.ts';
 import { environmentOf } from '../guard/two-times.ts';
 
 /** The layer that exists only in serving regions, not in the witness region. */
@@ -8,7 +8,7 @@ const SERVING_LAYER = 'services';
 /** The hash suffix of a logical id. */
 const ID_HASH = /[0-9A-F]{8}$/;
 /** At least this many consecutive names are shown as a range. */
-const NEIGHBOURS_MIN = 3;
+const RANGE_LENGTH_MIN = 3;
 /** Longer lists of names are truncated. */
 const NAMES_MAX = 6;
 /** Replaces the region name in texts that differ only by region. */
@@ -19,7 +19,7 @@ const REGION = 'REGION';
  * @param found the affected items, each with its stack.
  * @param all the stacks of every environment.
  */
-export function placesText(
+export function formatLocations(
   found: readonly { readonly stack: AssembledStack }[],
   all: readonly AssembledStack[],
 ): string {
@@ -64,7 +64,7 @@ interface StackText {
  * Merges equal texts, also those that differ only by the region's name, which then reads `REGION`.
  * @returns each text once, with all items that have it.
  */
-export function mergeAlike<Item extends StackText>(
+export function mergeSimilar<Item extends StackText>(
   all: readonly Item[],
 ): readonly { text: string; group: readonly Item[] }[] {
   const byText = [...Map.groupBy(all, ({ text }) => text)].map(([text, group]) => ({ text, group }));
@@ -80,7 +80,7 @@ export function mergeAlike<Item extends StackText>(
 }
 
 /** Sorts and joins names, collapsing consecutive ones into a range such as `ring-1 … ring-6`. */
-export function namesText(names: readonly string[]): string {
+export function formatNames(names: readonly string[]): string {
   const sorted = [...new Set(names)].sort((left, right) => left.localeCompare(right, 'en', { numeric: true }));
   const runs: string[][] = [];
   for (const name of sorted) {
@@ -88,9 +88,9 @@ export function namesText(names: readonly string[]): string {
     if (run !== undefined && isNext(run.at(-1) ?? '', name)) run.push(name);
     else runs.push([name]);
   }
-  const texts = runs.flatMap((run) => (run.length < NEIGHBOURS_MIN ? run : [`${run[0]} … ${run.at(-1)}`]));
+  const texts = runs.flatMap((run) => (run.length < RANGE_LENGTH_MIN ? run : [`${run[0]} … ${run.at(-1)}`]));
   if (texts.length <= NAMES_MAX) return texts.join(', ');
-  const shown = texts.slice(0, NEIGHBOURS_MIN);
+  const shown = texts.slice(0, RANGE_LENGTH_MIN);
   return `${shown.join(', ')} and ${texts.length - shown.length} more`;
 }
 
@@ -108,7 +108,7 @@ export function nameOfResource(id: string, resource: Resource, { environment, re
 function ownName({ Type: type, Properties: properties = {} }: Resource): string | undefined {
   const kind = type.split('::').at(-1) ?? '';
   return [...['Name', `${kind}Name`, 'DomainName', 'EmailIdentity'].map((one) => properties[one])]
-    .concat(members(properties[kind])[`${kind}Name`] ?? [])
+    .concat(asObject(properties[kind])[`${kind}Name`] ?? [])
     .find((value) => typeof value === 'string');
 }
 
@@ -118,7 +118,7 @@ export function typeText(type: string): string {
 }
 
 /** Formats resource counts by type, most frequent first. */
-export function countText(types: readonly string[]): string {
+export function formatTypeCounts(types: readonly string[]): string {
   const counted = [...Map.groupBy(types, typeText)].sort(([, left], [, right]) => right.length - left.length);
   const shown = counted.slice(0, NAMES_MAX).map(([type, group]) => `${group.length} ${type}`);
   const others = counted.slice(NAMES_MAX).reduce((sum, [, group]) => sum + group.length, 0);

@@ -2,21 +2,21 @@
 
 import {
   type AssembledStack,
-  items,
+  asArray,
+  asObject,
   keyOf,
-  members,
   type Properties,
   resourcesOf,
   type StackResource,
 } from '../../operator/assembly.ts';
-import type { Machines } from './machines.ts';
+import type { Instances } from './machines.ts';
 import type { Networks, Subnet } from './network.ts';
-import type { Target, Values } from './values.ts';
+import type { Target, ValueResolver } from './values.ts';
 
 interface TargetGroup extends StackResource {
   readonly key: string;
   readonly port: number;
-  readonly machines: readonly Machines[];
+  readonly machines: readonly Instances[];
   /** Static IP targets, for target groups without an Auto Scaling group. */
   readonly addresses: readonly string[];
   /** The HTTP health check path, or undefined for a TCP check. */
@@ -38,52 +38,52 @@ interface LoadBalancer extends StackResource {
   readonly listeners: readonly Listener[];
 }
 
-export interface Balancers {
+export interface LoadBalancers {
   readonly balancers: readonly LoadBalancer[];
   readonly targetGroups: readonly TargetGroup[];
 }
 
-export function readBalancers(
+export function readLoadBalancers(
   stacks: readonly AssembledStack[],
-  values: Values,
-  { networks, machines }: { readonly networks: Networks; readonly machines: readonly Machines[] },
-): Balancers {
-  const targetGroups = resourcesOf(stacks, 'AWS::ElasticLoadBalancingV2::TargetGroup').map((place): TargetGroup => {
-    const { Port: port, Targets: targets, HealthCheckPath: path }: Properties = place.resource.Properties ?? {};
-    const key = keyOf(place);
+  values: ValueResolver,
+  { networks, machines }: { readonly networks: Networks; readonly machines: readonly Instances[] },
+): LoadBalancers {
+  const targetGroups = resourcesOf(stacks, 'AWS::ElasticLoadBalancingV2::TargetGroup').map((entry): TargetGroup => {
+    const { Port: port, Targets: targets, HealthCheckPath: path }: Properties = entry.resource.Properties ?? {};
+    const key = keyOf(entry);
     return {
-      ...place,
+      ...entry,
       key,
       port: Number(port),
       machines: machines.filter((one) => one.targetGroups.some((target) => keyOf(target) === key)),
-      addresses: items(targets).map((one) => values.text(members(one)['Id'], place.stack)),
+      addresses: asArray(targets).map((one) => values.text(asObject(one)['Id'], entry.stack)),
       healthPath: typeof path === 'string' ? path : undefined,
     };
   });
   const listeners = resourcesOf(stacks, 'AWS::ElasticLoadBalancingV2::Listener').map(({ stack, resource }) => {
     const { LoadBalancerArn: arn, Port: port, DefaultActions: actions } = resource.Properties ?? {};
     const balancer = values.target(arn, stack);
-    const forwarded = values.target(members(items(actions)[0])['TargetGroupArn'], stack);
+    const forwarded = values.target(asObject(asArray(actions)[0])['TargetGroupArn'], stack);
     return {
       balancer: balancer === undefined ? '' : keyOf(balancer),
       port: Number(port),
       targets: targetGroups.find(({ key }) => forwarded !== undefined && key === keyOf(forwarded)),
     };
   });
-  const balancers = resourcesOf(stacks, 'AWS::ElasticLoadBalancingV2::LoadBalancer').map((place): LoadBalancer => {
-    const properties = place.resource.Properties ?? {};
+  const balancers = resourcesOf(stacks, 'AWS::ElasticLoadBalancingV2::LoadBalancer').map((entry): LoadBalancer => {
+    const properties = entry.resource.Properties ?? {};
     const subnetIds = [
-      ...items(properties['Subnets']),
-      ...items(properties['SubnetMappings']).map((mapping) => members(mapping)['SubnetId']),
+      ...asArray(properties['Subnets']),
+      ...asArray(properties['SubnetMappings']).map((mapping) => asObject(mapping)['SubnetId']),
     ];
     return {
-      ...place,
-      key: keyOf(place),
+      ...entry,
+      key: keyOf(entry),
       isPublic: properties['Scheme'] === 'internet-facing',
       kind: properties['Type'] === 'network' ? 'network' : 'application',
-      subnets: subnetIds.map((one) => networks.subnet(one, place.stack)),
-      groups: items(properties['SecurityGroups']).flatMap((one) => values.target(one, place.stack) ?? []),
-      listeners: listeners.filter(({ balancer }) => balancer === keyOf(place)),
+      subnets: subnetIds.map((one) => networks.subnet(one, entry.stack)),
+      groups: asArray(properties['SecurityGroups']).flatMap((one) => values.target(one, entry.stack) ?? []),
+      listeners: listeners.filter(({ balancer }) => balancer === keyOf(entry)),
     };
   });
   return { balancers, targetGroups };

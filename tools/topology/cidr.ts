@@ -5,7 +5,7 @@ interface Range {
   readonly last: number;
 }
 
-export const EVERYWHERE = '0.0.0.0/0';
+export const ANY_IPV4 = '0.0.0.0/0';
 
 /** Whether `outer` contains all of `inner`. A bare address counts as a /32. */
 export function covers(outer: string, inner: string): boolean {

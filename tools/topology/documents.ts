@@ -5,14 +5,14 @@ import { deployPolicyText } from '../deploy-policy.ts';
 import { flowMatrixPage } from './flow-matrix-page.ts';
 import { readTopology, type Topology } from './model.ts';
 import { permissionsPage } from './permissions-page.ts';
-import { topologyPicture } from './picture-svg.ts';
-import { readRing } from './ring.ts';
+import { topologyDiagram } from './picture-svg.ts';
+import { readCassandraNodes } from './ring.ts';
 
 /**
  * The diagram shows the first two-region environment, and is omitted if there is none.
  * @param stacks all environment and release stacks.
  */
-export async function writtenDocuments(stacks: readonly AssembledStack[]): Promise<Readonly<Record<string, string>>> {
+export async function generateDocuments(stacks: readonly AssembledStack[]): Promise<Readonly<Record<string, string>>> {
   const environments = Object.fromEntries(
     environmentNames(stacks).map((name) => [name, readTopology(stacksOf(stacks, name))]),
   );
@@ -22,7 +22,7 @@ export async function writtenDocuments(stacks: readonly AssembledStack[]): Promi
     'docs/deploy-policy.json': deployPolicyText(stacks),
     'docs/flow-matrix.md': flowMatrixPage(environments),
     'docs/permissions.md': permissionsPage({ ...environments, [releasesLabel(environments)]: releases }),
-    ...(pictured === undefined ? {} : { 'docs/topology.svg': await topologyPicture(pictured) }),
+    ...(pictured === undefined ? {} : { 'docs/topology.svg': await topologyDiagram(pictured) }),
   };
 }
 
@@ -35,7 +35,7 @@ function environmentNames(stacks: readonly AssembledStack[]): readonly string[] 
 }
 
 function hasCassandra(topology: Topology): boolean {
-  return readRing(topology).length > 0;
+  return readCassandraNodes(topology).length > 0;
 }
 
 /** An environment may itself be called `releases`. */

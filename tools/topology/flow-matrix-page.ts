@@ -17,8 +17,8 @@ interface MatrixRow {
 /** Lists an environment's flows, merged across regions. */
 export function matrixRows({ flows, networks }: Topology): readonly MatrixRow[] {
   const regions = [...new Set(networks.networks.map(({ stack }) => stack.region))];
-  const alike = Map.groupBy(flows, (flow) => `${endName(flow.from)}\0${endName(flow.to)}\0${portOf(flow)}`);
-  return [...alike.values()]
+  const byEndpoints = Map.groupBy(flows, (flow) => `${endName(flow.from)}\0${endName(flow.to)}\0${portOf(flow)}`);
+  return [...byEndpoints.values()]
     .flatMap((own): readonly MatrixRow[] => {
       const [flow] = own;
       if (flow === undefined) return [];
@@ -27,8 +27,8 @@ export function matrixRows({ flows, networks }: Topology): readonly MatrixRow[] 
           from: endName(flow.from),
           to: endName(flow.to),
           port: portOf(flow),
-          why: whyOf(own),
-          where: placesOf(own, regions),
+          why: purposeOf(own),
+          where: regionsText(own, regions),
         },
       ];
     })
@@ -137,7 +137,7 @@ function portOf({ fromPort, toPort }: Flow): string {
 }
 
 /** Returns the egress rules' descriptions without region names. Rules that target a security group take precedence. */
-function whyOf(flows: readonly Flow[]): string {
+function purposeOf(flows: readonly Flow[]): string {
   const words = flows.flatMap(({ rules }) => {
     const narrow = rules.filter(({ way, peer }) => way === 'out' && 'group' in peer);
     const out = narrow.length > 0 ? narrow : rules.filter(({ way }) => way === 'out');
@@ -147,7 +147,7 @@ function whyOf(flows: readonly Flow[]): string {
   return [...new Set(reasons)].join('; ');
 }
 
-function placesOf(flows: readonly Flow[], regions: readonly string[]): string {
+function regionsText(flows: readonly Flow[], regions: readonly string[]): string {
   const pairs = flows.map(({ from, to }) => {
     const [here, there] = [from, to].map((end) => (typeof end === 'string' ? undefined : end.stack.region));
     return [here ?? there ?? '', there ?? here ?? ''] as const;

@@ -3,8 +3,8 @@
  * directions.
  */
 
-import { covers, EVERYWHERE } from './cidr.ts';
-import { hasRoute, type Networks, reachOf } from './network.ts';
+import { ANY_IPV4, covers } from './cidr.ts';
+import { hasRoute, internetAccessOf, type Networks } from './network.ts';
 import type { Rule, SecurityGroup } from './security-groups.ts';
 
 /** Flow endpoints that are not security groups. */
@@ -25,7 +25,7 @@ export interface Flow {
 /** Lists all flows between security groups, to and from the internet, and to S3. */
 export function readFlows(groups: readonly SecurityGroup[], networks: Networks): readonly Flow[] {
   const within = groups.flatMap((from) => groups.flatMap((to) => flowsBetween(from, to, networks)));
-  return merged([
+  return mergeFlows([
     ...within,
     ...groups.flatMap(flowsWithInternet),
     ...groups.flatMap((group) => flowsToS3(group, networks)),
@@ -38,7 +38,7 @@ export function endName(end: Flow['from'] | Flow['to']): string {
 }
 
 /** Whether the flow's port range includes the port. */
-export function carries({ fromPort, toPort }: Flow, port: number): boolean {
+export function allowsPort({ fromPort, toPort }: Flow, port: number): boolean {
   return fromPort <= port && port <= toPort;
 }
 
@@ -52,24 +52,24 @@ export function unusedRules(groups: readonly SecurityGroup[], flows: readonly Fl
 }
 
 function flowsBetween(from: SecurityGroup, to: SecurityGroup, networks: Networks): readonly Flow[] {
-  const outs = from.rules.filter((rule) => rule.way === 'out' && names(rule, to));
-  if (outs.length === 0) return [];
-  const ins = to.rules.filter((rule) => rule.way === 'in' && names(rule, from));
-  if (ins.length === 0 || !hasWayBothWays(from, to, networks)) return [];
-  return outs.flatMap((out) =>
-    ins.flatMap((into) => {
-      const fromPort = Math.max(out.fromPort, into.fromPort);
-      const toPort = Math.min(out.toPort, into.toPort);
+  const egressRules = from.rules.filter((rule) => rule.way === 'out' && matchesPeer(rule, to));
+  if (egressRules.length === 0) return [];
+  const ingressRules = to.rules.filter((rule) => rule.way === 'in' && matchesPeer(rule, from));
+  if (ingressRules.length === 0 || !hasRoutesBothWays(from, to, networks)) return [];
+  return egressRules.flatMap((egress) =>
+    ingressRules.flatMap((ingress) => {
+      const fromPort = Math.max(egress.fromPort, ingress.fromPort);
+      const toPort = Math.min(egress.toPort, ingress.toPort);
       // If both rules are open to 0.0.0.0/0, the traffic uses public addresses and is counted as internet traffic.
-      const isDirect = !isOpen(out) || !isOpen(into);
-      const fits = fromPort <= toPort && speakTheSame(out, into);
-      return fits && isDirect ? [{ from, to, fromPort, toPort, rules: [out, into] }] : [];
+      const isDirect = !isOpen(egress) || !isOpen(ingress);
+      const fits = fromPort <= toPort && protocolsMatch(egress, ingress);
+      return fits && isDirect ? [{ from, to, fromPort, toPort, rules: [egress, ingress] }] : [];
     }),
   );
 }
 
 /** Merges flows that have the same endpoints and ports. */
-function merged(flows: readonly Flow[]): readonly Flow[] {
+function mergeFlows(flows: readonly Flow[]): readonly Flow[] {
   const keyOfEnd = (end: Flow['from'] | Flow['to']) => (typeof end === 'string' ? end : end.key);
   const byEnds = Map.groupBy(flows, ({ from, to, fromPort, toPort }) =>
     [keyOfEnd(from), keyOfEnd(to), fromPort, toPort].join(' '),
@@ -81,28 +81,28 @@ function merged(flows: readonly Flow[]): readonly Flow[] {
 }
 
 function isOpen({ peer }: Rule): boolean {
-  return 'cidr' in peer && peer.cidr === EVERYWHERE;
+  return 'cidr' in peer && peer.cidr === ANY_IPV4;
 }
 
 /** Whether a rule's peer matches the group, by reference or by a CIDR block that covers one of its subnets. */
-function names({ peer }: Rule, group: SecurityGroup): boolean {
+function matchesPeer({ peer }: Rule, group: SecurityGroup): boolean {
   if ('group' in peer) return peer.group === group.key;
   return 'cidr' in peer && group.subnets.some(({ cidr }) => covers(peer.cidr, cidr));
 }
 
-function hasWayBothWays(from: SecurityGroup, to: SecurityGroup, networks: Networks): boolean {
+function hasRoutesBothWays(from: SecurityGroup, to: SecurityGroup, networks: Networks): boolean {
   return from.subnets.some((here) =>
     to.subnets.some((there) => hasRoute(networks, here, there) && hasRoute(networks, there, here)),
   );
 }
 
-function speakTheSame(out: Rule, into: Rule): boolean {
-  return out.protocol === into.protocol || out.protocol === '-1' || into.protocol === '-1';
+function protocolsMatch(egress: Rule, ingress: Rule): boolean {
+  return egress.protocol === ingress.protocol || egress.protocol === '-1' || ingress.protocol === '-1';
 }
 
 function flowsWithInternet(group: SecurityGroup): readonly Flow[] {
-  const callsOut = group.subnets.some((subnet) => reachOf(subnet) !== 'none');
-  const isReached = group.subnets.some((subnet) => reachOf(subnet) === 'internet');
+  const callsOut = group.subnets.some((subnet) => internetAccessOf(subnet) !== 'none');
+  const isReached = group.subnets.some((subnet) => internetAccessOf(subnet) === 'internet');
   const flows: Flow[] = [];
   for (const rule of group.rules.filter(isOpen)) {
     const { way, fromPort, toPort } = rule;

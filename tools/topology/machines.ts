@@ -2,18 +2,18 @@
 
 import {
   type AssembledStack,
-  items,
+  asArray,
+  asObject,
   keyOf,
-  members,
   type Properties,
   type StackResource,
 } from '../../operator/assembly.ts';
-import { type MachineGroup, machineGroups } from '../../operator/machines.ts';
+import { type InstanceGroup, instanceGroups } from '../../operator/machines.ts';
 import type { Networks, Subnet } from './network.ts';
 import { readUserData, scriptOf, type UserData } from './user-data.ts';
-import type { Target, Values } from './values.ts';
+import type { Target, ValueResolver } from './values.ts';
 
-export interface Machines extends MachineGroup {
+export interface Instances extends InstanceGroup {
   readonly userData: UserData;
   readonly key: string;
   readonly imageId: string;
@@ -26,20 +26,20 @@ export interface Machines extends MachineGroup {
 }
 
 /** @throws Error for a group whose launch template, user data or subnets cannot be read. */
-export function readMachines(
+export function readInstances(
   stacks: readonly AssembledStack[],
-  values: Values,
+  values: ValueResolver,
   networks: Pick<Networks, 'subnet'>,
-): readonly Machines[] {
-  return machineGroups(stacks).map((group) => {
+): readonly Instances[] {
+  return instanceGroups(stacks).map((group) => {
     const { stack, resource, launch, launchData } = group;
     const properties = resource.Properties ?? {};
     const targetsOf = (value: Properties[string] | undefined, from: AssembledStack) =>
-      items(value).flatMap((one) => values.target(one, from) ?? []);
+      asArray(value).flatMap((one) => values.target(one, from) ?? []);
     const script = scriptOf(launchData['UserData']);
     if (script === undefined) throw new Error(`${keyOf(group)}: its launch template has no literal user data`);
     const userData = readUserData(script);
-    const profile = values.target(members(launchData['IamInstanceProfile'])['Arn'], launch.stack);
+    const profile = values.target(asObject(launchData['IamInstanceProfile'])['Arn'], launch.stack);
     return {
       ...group,
       userData,
@@ -47,10 +47,10 @@ export function readMachines(
       role: userData.role ?? group.role,
       key: keyOf(group),
       imageId: values.text(launchData['ImageId'], launch.stack),
-      subnets: items(properties['VPCZoneIdentifier']).map((one) => networks.subnet(one, stack)),
+      subnets: asArray(properties['VPCZoneIdentifier']).map((one) => networks.subnet(one, stack)),
       groups: [
         ...targetsOf(launchData['SecurityGroupIds'], launch.stack),
-        ...items(launchData['NetworkInterfaces']).flatMap((one) => targetsOf(members(one)['Groups'], launch.stack)),
+        ...asArray(launchData['NetworkInterfaces']).flatMap((one) => targetsOf(asObject(one)['Groups'], launch.stack)),
       ],
       iamRole: profile === undefined ? undefined : roleOfProfile(profile, values),
       targetGroups: targetsOf(properties['TargetGroupARNs'], stack),
@@ -60,6 +60,6 @@ export function readMachines(
 }
 
 /** The role in an instance profile. */
-export function roleOfProfile({ stack, resource }: StackResource, values: Values): StackResource | undefined {
-  return values.target(items(resource.Properties?.['Roles'])[0], stack);
+export function roleOfProfile({ stack, resource }: StackResource, values: ValueResolver): StackResource | undefined {
+  return values.target(asArray(resource.Properties?.['Roles'])[0], stack);
 }

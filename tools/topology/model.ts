@@ -1,19 +1,19 @@
 /** Builds the topology model of an environment from its templates, for tests, reviews and generated docs. */
 
 import type { AssembledStack } from '../../operator/assembly.ts';
-import { type Balancers, readBalancers } from './balancers.ts';
+import { type LoadBalancers, readLoadBalancers } from './balancers.ts';
 import { type Flow, readFlows } from './flows.ts';
-import { type Machines, readMachines } from './machines.ts';
+import { type Instances, readInstances } from './machines.ts';
 import { type Networks, readNetworks } from './network.ts';
 import { type IamRole, readRoles } from './roles.ts';
 import { readSecurityGroups, type SecurityGroup } from './security-groups.ts';
-import { createValues, type Values } from './values.ts';
+import { createValueResolver, type ValueResolver } from './values.ts';
 
-export interface Topology extends Balancers {
+export interface Topology extends LoadBalancers {
   readonly stacks: readonly AssembledStack[];
-  readonly values: Values;
+  readonly values: ValueResolver;
   readonly networks: Networks;
-  readonly machines: readonly Machines[];
+  readonly machines: readonly Instances[];
   readonly groups: readonly SecurityGroup[];
   readonly flows: readonly Flow[];
   readonly roles: readonly IamRole[];
@@ -24,9 +24,9 @@ export interface Topology extends Balancers {
  * @throws RangeError for a dangling reference or an unsupported template construct.
  */
 export function readTopology(stacks: readonly AssembledStack[]): Topology {
-  const values = createValues(stacks);
+  const values = createValueResolver(stacks);
   const networks = readNetworks(stacks, values);
-  const machines = readMachines(stacks, values, networks);
+  const machines = readInstances(stacks, values, networks);
   const groups = readSecurityGroups(stacks, values, { networks, machines });
   return {
     stacks,
@@ -36,6 +36,6 @@ export function readTopology(stacks: readonly AssembledStack[]): Topology {
     groups,
     flows: readFlows(groups, networks),
     roles: readRoles(stacks, values),
-    ...readBalancers(stacks, values, { networks, machines }),
+    ...readLoadBalancers(stacks, values, { networks, machines }),
   };
 }

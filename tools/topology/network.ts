@@ -2,7 +2,7 @@
 
 import {
   type AssembledStack,
-  items,
+  asArray,
   keyOf,
   type Properties,
   resourcesOf,
@@ -10,8 +10,8 @@ import {
   type TemplateValue,
   tagOf,
 } from '../../operator/assembly.ts';
-import { covers, EVERYWHERE, prefixLength } from './cidr.ts';
-import type { Target, Values } from './values.ts';
+import { ANY_IPV4, covers, prefixLength } from './cidr.ts';
+import type { Target, ValueResolver } from './values.ts';
 
 interface Network extends StackResource {
   readonly key: string;
@@ -69,58 +69,58 @@ const TARGETS: readonly (readonly [string, RouteKind])[] = [
 ];
 
 /** @throws RangeError for a subnet without a route table, or a route with an unsupported target. */
-export function readNetworks(stacks: readonly AssembledStack[], values: Values): Networks {
-  const networks = resourcesOf(stacks, 'AWS::EC2::VPC').map((place) => ({
-    ...place,
-    key: keyOf(place),
-    cidr: String(place.resource.Properties?.['CidrBlock']),
+export function readNetworks(stacks: readonly AssembledStack[], values: ValueResolver): Networks {
+  const networks = resourcesOf(stacks, 'AWS::EC2::VPC').map((entry) => ({
+    ...entry,
+    key: keyOf(entry),
+    cidr: String(entry.resource.Properties?.['CidrBlock']),
   }));
   const network = (value: TemplateValue | undefined, stack: AssembledStack) =>
-    named(networks, values.target(value, stack), `a VPC in ${stack.name}`);
-  const routes = resourcesOf(stacks, 'AWS::EC2::Route').map((place) => readRoute(place, values));
+    findByTarget(networks, values.target(value, stack), `a VPC in ${stack.name}`);
+  const routes = resourcesOf(stacks, 'AWS::EC2::Route').map((entry) => readRoute(entry, values));
   const tables = tablesOfSubnets(stacks, values);
-  const subnets = resourcesOf(stacks, 'AWS::EC2::Subnet').map((place) => {
-    const properties = place.resource.Properties ?? {};
-    const table = tables.get(keyOf(place));
-    if (table === undefined) throw new RangeError(`${keyOf(place)} has no route table`);
+  const subnets = resourcesOf(stacks, 'AWS::EC2::Subnet').map((entry) => {
+    const properties = entry.resource.Properties ?? {};
+    const table = tables.get(keyOf(entry));
+    if (table === undefined) throw new RangeError(`${keyOf(entry)} has no route table`);
     return {
-      ...place,
-      key: keyOf(place),
-      kind: tagOf(place.resource, 'Name')?.split(' ')[0] ?? 'unnamed',
+      ...entry,
+      key: keyOf(entry),
+      kind: tagOf(entry.resource, 'Name')?.split(' ')[0] ?? 'unnamed',
       cidr: String(properties['CidrBlock']),
       zone: String(properties['AvailabilityZone'] ?? 'any'),
-      network: network(properties['VpcId'], place.stack),
+      network: network(properties['VpcId'], entry.stack),
       routes: routes.filter((route) => tableOf(route, values) === table),
     };
   });
   const subnet = (value: TemplateValue | undefined, stack: AssembledStack) =>
-    named(subnets, values.target(value, stack), `a subnet in ${stack.name}`);
-  const peerings = resourcesOf(stacks, 'AWS::EC2::VPCPeeringConnection').map((place) => {
-    const { VpcId: here, PeerVpcId: there } = place.resource.Properties ?? {};
-    const sides = [network(here, place.stack), network(there, place.stack)] as const;
-    return { ...place, key: keyOf(place), sides };
+    findByTarget(subnets, values.target(value, stack), `a subnet in ${stack.name}`);
+  const peerings = resourcesOf(stacks, 'AWS::EC2::VPCPeeringConnection').map((entry) => {
+    const { VpcId: here, PeerVpcId: there } = entry.resource.Properties ?? {};
+    const sides = [network(here, entry.stack), network(there, entry.stack)] as const;
+    return { ...entry, key: keyOf(entry), sides };
   });
-  const endpoints = resourcesOf(stacks, 'AWS::EC2::VPCEndpoint').map((place) => {
-    const properties = place.resource.Properties ?? {};
+  const endpoints = resourcesOf(stacks, 'AWS::EC2::VPCEndpoint').map((entry) => {
+    const properties = entry.resource.Properties ?? {};
     const kind = properties['VpcEndpointType'] === 'Gateway' ? ('Gateway' as const) : ('Interface' as const);
-    const tableKeys = items(properties['RouteTableIds']).map((one) => targetKey(one, place.stack, values));
+    const tableKeys = asArray(properties['RouteTableIds']).map((one) => targetKey(one, entry.stack, values));
     return {
-      ...place,
+      ...entry,
       service: String(properties['ServiceName']).split('.').slice(3).join('.'),
       kind,
-      network: network(properties['VpcId'], place.stack),
+      network: network(properties['VpcId'], entry.stack),
       subnets:
         kind === 'Gateway'
           ? subnets.filter(({ key }) => tableKeys.includes(tables.get(key) ?? ''))
-          : items(properties['SubnetIds']).map((one) => subnet(one, place.stack)),
+          : asArray(properties['SubnetIds']).map((one) => subnet(one, entry.stack)),
     };
   });
   return { networks, subnets, routes, peerings, endpoints, subnet };
 }
 
 /** Classifies a subnet's internet access: `internet` (public), `nat` (outbound only) or `none` (isolated). */
-export function reachOf({ routes }: Subnet): 'internet' | 'nat' | 'none' {
-  const out = routes.find(({ destination }) => destination === EVERYWHERE);
+export function internetAccessOf({ routes }: Subnet): 'internet' | 'nat' | 'none' {
+  const out = routes.find(({ destination }) => destination === ANY_IPV4);
   return out === undefined || out.kind === 'peering' ? 'none' : out.kind;
 }
 
@@ -138,17 +138,17 @@ export function hasRoute({ peerings }: Networks, from: Subnet, to: Subnet): bool
   return peering?.sides.includes(from.network) === true && peering.sides.includes(to.network);
 }
 
-function readRoute(place: StackResource, values: Values): Route {
-  const properties = place.resource.Properties ?? {};
+function readRoute(entry: StackResource, values: ValueResolver): Route {
+  const properties = entry.resource.Properties ?? {};
   for (const [property, kind] of TARGETS) {
-    const through = values.target(properties[property], place.stack);
+    const through = values.target(properties[property], entry.stack);
     if (through !== undefined)
-      return { ...place, destination: String(properties['DestinationCidrBlock']), kind, through };
+      return { ...entry, destination: String(properties['DestinationCidrBlock']), kind, through };
   }
-  throw new RangeError(`${keyOf(place)} has no supported route target: ${Object.keys(properties).join(', ')}`);
+  throw new RangeError(`${keyOf(entry)} has no supported route target: ${Object.keys(properties).join(', ')}`);
 }
 
-function tablesOfSubnets(stacks: readonly AssembledStack[], values: Values): ReadonlyMap<string, string> {
+function tablesOfSubnets(stacks: readonly AssembledStack[], values: ValueResolver): ReadonlyMap<string, string> {
   return new Map(
     resourcesOf(stacks, 'AWS::EC2::SubnetRouteTableAssociation').map(({ stack, resource }) => {
       const { SubnetId: subnetId, RouteTableId: tableId }: Properties = resource.Properties ?? {};
@@ -157,16 +157,16 @@ function tablesOfSubnets(stacks: readonly AssembledStack[], values: Values): Rea
   );
 }
 
-function tableOf({ resource, stack }: Route, values: Values): string {
+function tableOf({ resource, stack }: Route, values: ValueResolver): string {
   return targetKey(resource.Properties?.['RouteTableId'], stack, values);
 }
 
-function targetKey(value: TemplateValue | undefined, stack: AssembledStack, values: Values): string {
+function targetKey(value: TemplateValue | undefined, stack: AssembledStack, values: ValueResolver): string {
   const target = values.target(value, stack);
   return target === undefined ? '' : keyOf(target);
 }
 
-function named<Kind extends { readonly key: string }>(
+function findByTarget<Kind extends { readonly key: string }>(
   all: readonly Kind[],
   target: Target | undefined,
   what: string,

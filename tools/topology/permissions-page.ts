@@ -28,14 +28,14 @@ const ORDER = [
 
 /** @param environments topologies by name. `releases` holds the stacks that belong to no environment. */
 export function permissionsPage(environments: Readonly<Record<string, Topology>>): string {
-  const roles = folded(environments, (topology) =>
+  const roles = mergeSections(environments, (topology) =>
     readRoles(topology.stacks, topology.values, referenceName).map((role) => ({
       title: roleTitle(role),
-      lead: leadOf(role),
+      lead: roleSummary(role),
       rows: role.statements.map((statement) => rowOf(statement, role.stack)),
     })),
   );
-  const resources = folded(environments, (topology) =>
+  const resources = mergeSections(environments, (topology) =>
     readResourcePolicies(topology.stacks, topology.values, referenceName).map(({ stack, statements, ...place }) => ({
       title: resourceTitle(statements, { stack, attribute: 'Ref', ...place }),
       lead: '',
@@ -74,12 +74,12 @@ interface Section {
 }
 
 /** Merges sections with the same title across environments and regions, and deduplicates their rows. */
-function folded(
+function mergeSections(
   environments: Readonly<Record<string, Topology>>,
-  tell: (topology: Topology) => readonly PermissionRow[],
+  readSections: (topology: Topology) => readonly PermissionRow[],
 ): Section[] {
   const found = Object.entries(environments).flatMap(([environment, topology]) =>
-    tell(topology).map((one) => ({ environment, ...one })),
+    readSections(topology).map((one) => ({ environment, ...one })),
   );
   return [...Map.groupBy(found, ({ title }) => title)].map(([title, own]) => {
     const rows = own.flatMap(({ environment, rows: all }) => all.map((row) => ({ environment, row })));
@@ -130,11 +130,13 @@ export function resourceTitle(statements: readonly Statement[], place: Target): 
   return about === '*' ? referenceName(place) : readableText(about, place.stack).replace(/\/\*$/, '');
 }
 
-function leadOf({ trusted, managedPolicies, statements }: IamRole): string {
-  const takers = [...new Set(trusted.flatMap(({ principals }) => principals))].map((one) => `\`${one}\``).join(', ');
+function roleSummary({ trusted, managedPolicies, statements }: IamRole): string {
+  const trustedPrincipals = [...new Set(trusted.flatMap(({ principals }) => principals))]
+    .map((one) => `\`${one}\``)
+    .join(', ');
   const managed = managedPolicies.map((arn) => `\`${arn.split('/').at(-1)}\``).join(', ');
   return [
-    `Assumed by ${takers}.`,
+    `Assumed by ${trustedPrincipals}.`,
     managed === '' ? '' : `AWS managed policies: ${managed}.`,
     managed === '' && statements.length === 0 ? 'It has no permissions.' : '',
   ]
@@ -150,13 +152,13 @@ function rowOf({ effect, principals, actions, resources, conditions }: Statement
     actions: `${effect === 'Deny' ? '**must not** ' : ''}${code(actions)}`,
     resources: code(resources),
     conditions: conditions
-      .map(({ operator, key, values }) => `\`${key}\` ${wordsOf(operator)} ${code(values)}`)
+      .map(({ operator, key, values }) => `\`${key}\` ${operatorText(operator)} ${code(values)}`)
       .join('<br>and '),
   };
 }
 
 /** Translates an IAM condition operator into words. */
-export function wordsOf(operator: string): string {
+export function operatorText(operator: string): string {
   const words: Readonly<Record<string, string>> = {
     Bool: 'is',
     StringEquals: 'is',

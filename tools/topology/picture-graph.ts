@@ -2,11 +2,11 @@
 
 import { keyOf, resourcesOf } from '../../operator/assembly.ts';
 import { endName, INTERNET } from './flows.ts';
-import type { Machines } from './machines.ts';
+import type { Instances } from './machines.ts';
 import type { Topology } from './model.ts';
-import { reachOf, type Subnet } from './network.ts';
+import { internetAccessOf, type Subnet } from './network.ts';
 import { type Party, partyOf } from './parties.ts';
-import { readRing } from './ring.ts';
+import { readCassandraNodes } from './ring.ts';
 
 /** The components that are drawn. Others, such as VPC endpoints, are omitted. */
 const CLUSTERS = ['webhead', 'keysigner', 'dbwriter', 'tokenserver', 'log routers'] as const satisfies readonly Party[];
@@ -24,7 +24,7 @@ export interface Part {
   readonly isClosed: boolean;
 }
 
-export interface PictureRegion {
+export interface DiagramRegion {
   readonly name: string;
   readonly cidr: string;
   readonly parts: readonly Part[];
@@ -38,13 +38,13 @@ export interface Arrow {
   readonly ports: readonly number[];
 }
 
-export interface PictureGraph {
+export interface DiagramGraph {
   readonly title: string;
-  readonly regions: readonly PictureRegion[];
+  readonly regions: readonly DiagramRegion[];
   readonly arrows: readonly Arrow[];
 }
 
-export function pictureGraph(topology: Topology): PictureGraph {
+export function diagramGraph(topology: Topology): DiagramGraph {
   const { networks, stacks } = topology;
   return {
     title: stacks[0]?.environment ?? '',
@@ -62,7 +62,7 @@ function partsOf(topology: Topology, region: string): readonly Part[] {
     const own = topology.machines.filter(({ role, stack }) => partyOf(role) === name && stack.region === region);
     return own.length === 0 ? [] : [clusterPart(name, own, topology)];
   });
-  const ring = readRing(topology).filter(({ dataCentre }) => dataCentre === region);
+  const ring = readCassandraNodes(topology).filter(({ dataCentre }) => dataCentre === region);
   const search = resourcesOf(topology.stacks, 'AWS::OpenSearchService::Domain').filter(
     ({ stack }) => stack.region === region,
   );
@@ -94,7 +94,7 @@ function partsOf(topology: Topology, region: string): readonly Part[] {
   ];
 }
 
-function clusterPart(name: PartName, machines: readonly Machines[], { balancers }: Topology): Part {
+function clusterPart(name: PartName, machines: readonly Instances[], { balancers }: Topology): Part {
   const targets = machines.flatMap(({ targetGroups }) => targetGroups.map(keyOf));
   const balancer = balancers.find(({ listeners }) => listeners.some((one) => targets.includes(one.targets?.key ?? '')));
   const count = (bound: 'machinesMin' | 'machinesMax') => machines.reduce((sum, machine) => sum + machine[bound], 0);
@@ -114,19 +114,19 @@ function zonesOf(subnets: readonly Subnet[]): Part['zones'] {
 }
 
 function isClosed(subnets: readonly Subnet[]): boolean {
-  return subnets.length > 0 && subnets.every((subnet) => reachOf(subnet) === 'none');
+  return subnets.length > 0 && subnets.every((subnet) => internetAccessOf(subnet) === 'none');
 }
 
 /** Lists the flows between components. Flows within one, such as from a load balancer to its targets, are omitted. */
 function arrowsOf({ flows }: Topology): readonly Arrow[] {
   const between = flows.flatMap((flow) => {
     const { from, to, fromPort } = flow;
-    const [source, goal] = [partOf(endName(from)), partOf(endName(to))];
-    if (typeof to === 'string' || goal === undefined || (from !== INTERNET && source === undefined)) return [];
+    const [source, destination] = [partOf(endName(from)), partOf(endName(to))];
+    if (typeof to === 'string' || destination === undefined || (from !== INTERNET && source === undefined)) return [];
     const toRegion = to.stack.region;
     const fromRegion = typeof from === 'string' ? toRegion : from.stack.region;
-    if (source === goal && fromRegion === toRegion) return [];
-    return [{ fromRegion, from: source ?? (INTERNET as typeof INTERNET), toRegion, to: goal, port: fromPort }];
+    if (source === destination && fromRegion === toRegion) return [];
+    return [{ fromRegion, from: source ?? (INTERNET as typeof INTERNET), toRegion, to: destination, port: fromPort }];
   });
   const alike = Map.groupBy(between, ({ fromRegion, from, toRegion, to }) => [fromRegion, from, toRegion, to].join());
   return [...alike.values()].flatMap((own) => {

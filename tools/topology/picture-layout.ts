@@ -2,7 +2,7 @@
 
 import elk from 'elkjs/lib/elk.bundled.js';
 import type { ElkExtendedEdge, ElkNode } from 'elkjs/lib/elk-api.js';
-import type { Arrow, Part, PictureGraph, PictureRegion } from './picture-graph.ts';
+import type { Arrow, DiagramGraph, DiagramRegion, Part } from './picture-graph.ts';
 
 export interface Box {
   readonly x: number;
@@ -28,7 +28,7 @@ export interface PlacedPart extends Box {
 }
 
 export interface PlacedRegion extends Box {
-  readonly region: PictureRegion;
+  readonly region: DiagramRegion;
   readonly parts: readonly PlacedPart[];
   readonly lines: readonly Line[];
 }
@@ -51,7 +51,7 @@ const LABEL_HEIGHT = 16;
 const LETTER_WIDTH = 6.3;
 
 /** Edge labels shown next to the port, keyed by `SOURCE DESTINATION`. */
-const WORDS: Readonly<Record<string, string>> = {
+const EDGE_LABELS: Readonly<Record<string, string>> = {
   'webhead keysigner': 'sign',
   'webhead dbwriter': 'write',
   'webhead Cassandra': 'read',
@@ -72,7 +72,7 @@ const SHARED_OPTIONS = {
   'elk.edgeLabels.placement': 'CENTER',
 };
 
-export async function layOut({ regions, arrows }: PictureGraph): Promise<Layout> {
+export async function layOut({ regions, arrows }: DiagramGraph): Promise<Layout> {
   const engine = new elk.default();
   const inner = await Promise.all(regions.map((region) => layOutRegion(engine, region, arrows)));
   const [primary, second, witness] = [...inner].sort(
@@ -91,7 +91,7 @@ export async function layOut({ regions, arrows }: PictureGraph): Promise<Layout>
 
 type Engine = InstanceType<typeof elk.default>;
 
-async function layOutRegion(engine: Engine, region: PictureRegion, arrows: readonly Arrow[]): Promise<PlacedRegion> {
+async function layOutRegion(engine: Engine, region: DiagramRegion, arrows: readonly Arrow[]): Promise<PlacedRegion> {
   const within = arrows.filter(
     ({ fromRegion, toRegion, from, to }) =>
       fromRegion === region.name &&
@@ -161,7 +161,7 @@ async function layOutRegions(
     const arrow = between[index];
     const line = lineOf(one, arrow, arrow?.from === arrow?.to);
     const isDrawnForward = arrow !== undefined && isForward(arrow);
-    return reachingParts(isDrawnForward ? line : { ...line, points: line.points.toReversed() }, regions);
+    return extendToParts(isDrawnForward ? line : { ...line, points: line.points.toReversed() }, regions);
   });
   return { width: laidOut.width ?? 0, height: laidOut.height ?? 0, regions, lines };
 }
@@ -211,7 +211,7 @@ function mirrored({ parts, lines, width, ...placed }: PlacedRegion): PlacedRegio
 }
 
 /** Extends a line from the region borders to the components that it connects. */
-function reachingParts({ points, ...line }: Line, regions: readonly PlacedRegion[]): Line {
+function extendToParts({ points, ...line }: Line, regions: readonly PlacedRegion[]): Line {
   const { arrow } = line;
   const sideOf = (name: string, part: string, { x, y }: Point): Point => {
     const region = regions.find((placed) => placed.region.name === name);
@@ -243,7 +243,7 @@ function lineOf({ sections, labels }: ElkExtendedEdge, arrow: Arrow | undefined,
 function labelOf({ from, to, ports, fromRegion, toRegion }: Arrow): string {
   // Within a region, one arrow represents all log senders.
   const lines = fromRegion === toRegion ? 'logs of all instances' : 'logs';
-  return [ports.join(', '), to === 'log routers' ? lines : (WORDS[`${from} ${to}`] ?? '')].join(' ').trim();
+  return [ports.join(', '), to === 'log routers' ? lines : (EDGE_LABELS[`${from} ${to}`] ?? '')].join(' ').trim();
 }
 
 function sizeOf({ name, zones }: Part) {
@@ -251,7 +251,7 @@ function sizeOf({ name, zones }: Part) {
   return { width: Math.max(zones.length * (RING_NODE_WIDTH + 10) + 14, 150), height: RING_HEIGHT };
 }
 
-function part({ parts }: PictureRegion, index: number): Part {
+function part({ parts }: DiagramRegion, index: number): Part {
   const found = parts[index];
   if (found === undefined) throw new RangeError(`the layout contains unknown component ${index}`);
   return found;

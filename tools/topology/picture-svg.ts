@@ -1,7 +1,7 @@
 /** Renders docs/topology.svg, with light and dark color schemes. */
 
 import type { Topology } from './model.ts';
-import { pictureGraph } from './picture-graph.ts';
+import { diagramGraph } from './picture-graph.ts';
 import { type Box, type Line, layOut, type PlacedPart, type PlacedRegion, type Point } from './picture-layout.ts';
 
 const MARGIN = 24;
@@ -19,7 +19,7 @@ const LEGEND = [
   'connection direction and TCP port',
   'logs: one arrow represents all instances',
 ];
-const STORY = [
+const NOTES = [
   'Webheads serve clients. They read from Cassandra but cannot write.',
   'Token servers assign users to storage nodes and sign their tokens.',
   'Dbwriters perform all writes, on behalf of the other services.',
@@ -44,8 +44,8 @@ const STYLE = `
   .internet { fill: var(--chip); stroke: var(--open); stroke-width: 1.4; } marker path { fill: var(--line); }`;
 
 /** Renders the diagram of a two-region environment. The output is deterministic. */
-export async function topologyPicture(topology: Topology): Promise<string> {
-  const graph = pictureGraph(topology);
+export async function topologyDiagram(topology: Topology): Promise<string> {
+  const graph = diagramGraph(topology);
   const { width, height, regions, lines } = await layOut(graph);
   const top = MARGIN + TITLE_HEIGHT + INTERNET_HEIGHT + INTERNET_GAP;
   const all = { width: round(width + 2 * MARGIN), height: round(top + height + FOOT_HEIGHT + MARGIN / 2) };
@@ -67,7 +67,7 @@ export async function topologyPicture(topology: Topology): Promise<string> {
     ),
     `<g transform="translate(${MARGIN} ${top})">`,
     ...regions.flatMap(drawRegion),
-    ...regions.flatMap(drawArrival),
+    ...regions.flatMap(drawIngress),
     ...lines.flatMap((line) => drawLine(line, 'behind')),
     ...drawLegend(legendPlace(regions)),
     '</g>',
@@ -136,12 +136,12 @@ function drawLine({ points, label, bothWays, arrow }: Line, behind: string): rea
 }
 
 /** The internet-facing services. */
-const REACHED: readonly string[] = ['webhead', 'tokenserver'];
+const PUBLIC_SERVICES: readonly string[] = ['webhead', 'tokenserver'];
 
 /** Draws the arrows from the internet to a region's public services. */
-function drawArrival({ parts, x, y }: PlacedRegion): readonly string[] {
+function drawIngress({ parts, x, y }: PlacedRegion): readonly string[] {
   return parts
-    .filter(({ part }) => REACHED.includes(part.name))
+    .filter(({ part }) => PUBLIC_SERVICES.includes(part.name))
     .flatMap((reached) => {
       const middle = x + reached.x + reached.width / 2;
       const from = -INTERNET_GAP;
@@ -170,7 +170,7 @@ function drawLegend({ x, y }: Point): readonly string[] {
     arrow(2, 'line'),
     arrow(3, 'line lines'),
     ...LEGEND.map((line, index) => text({ x: x + 42, y: row(index) + 12 }, line, 'small')),
-    ...STORY.map((line, index) => text({ x, y: row(LEGEND.length) + 26 + index * 21 }, line, '')),
+    ...NOTES.map((line, index) => text({ x, y: row(LEGEND.length) + 26 + index * 21 }, line, '')),
   ];
 }
 

@@ -22,7 +22,7 @@ const FORMS: readonly (readonly [RegExp, string])[] = [
   [/^iam role\/(.*\/)?/, 'role '],
 ];
 /** Services with a single resource per environment, shared by all regions. */
-const ONCE = ['es'];
+const SINGLE_REGION_SERVICES = ['es'];
 /** The hash suffix of a logical id. */
 const ID_HASH = /[0-9A-F]{8}$/;
 
@@ -32,10 +32,10 @@ const ID_HASH = /[0-9A-F]{8}$/;
  */
 export function readableText(text: string, stack: AssembledStack): string {
   const [, service, region, , rest] = ARN.exec(text) ?? [];
-  if (service === undefined || rest === undefined) return withoutNames(text, stack);
-  const isElsewhere = region !== '' && region !== stack.region && !ONCE.includes(service);
+  if (service === undefined || rest === undefined) return withPlaceholders(text, stack);
+  const isElsewhere = region !== '' && region !== stack.region && !SINGLE_REGION_SERVICES.includes(service);
   const place = isElsewhere ? ' in other regions' : '';
-  const named = `${service} ${withoutNames(rest, stack)}`;
+  const named = `${service} ${withPlaceholders(rest, stack)}`;
   const form = FORMS.find(([pattern]) => pattern.test(named));
   return `${form === undefined ? named : named.replace(...form)}${place}`;
 }
@@ -52,7 +52,7 @@ export function referenceName({
     .map((property) => properties[property])
     .find((value) => typeof value === 'string');
   const name = tagOf(resource, 'Name') ?? own ?? id.replace(ID_HASH, '');
-  return `${kind} ${withoutNames(String(name), stack).replace(/ of ENV in REGION$/, '')}`;
+  return `${kind} ${withPlaceholders(String(name), stack).replace(/ of ENV in REGION$/, '')}`;
 }
 
 const KINDS: Readonly<Record<string, string>> = {
@@ -71,7 +71,7 @@ const KINDS: Readonly<Record<string, string>> = {
   'AWS::Logs::ResourcePolicy': 'log groups by',
 };
 
-function withoutNames(text: string, { environment = 'release', account, region }: AssembledStack): string {
+function withPlaceholders(text: string, { environment = 'release', account, region }: AssembledStack): string {
   return (
     text
       // The operator's domain, from which email is sent.

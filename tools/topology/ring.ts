@@ -1,7 +1,7 @@
 /** Reads the Cassandra cluster's layout from its nodes' user data. */
 
-import { items, keyOf, resourcesOf, type StackResource, tagOf } from '../../operator/assembly.ts';
-import type { Machines } from './machines.ts';
+import { asArray, keyOf, resourcesOf, type StackResource, tagOf } from '../../operator/assembly.ts';
+import type { Instances } from './machines.ts';
 import type { Topology } from './model.ts';
 import type { SecurityGroup } from './security-groups.ts';
 
@@ -18,7 +18,7 @@ export interface RingNode {
   readonly replicationFactor: number;
   /** Whether the node is a witness, which stores only claims. */
   readonly holdsClaimsOnly: boolean;
-  readonly machines: Machines;
+  readonly machines: Instances;
   /** The Availability Zones of the node's network interface and volume. */
   readonly interfaceZone: string;
   readonly volumeZone: string;
@@ -26,21 +26,21 @@ export interface RingNode {
 }
 
 /** @throws RangeError unless each node has exactly one network interface and one volume. */
-export function readRing({ stacks, machines, networks, groups, values }: Topology): readonly RingNode[] {
+export function readCassandraNodes({ stacks, machines, networks, groups, values }: Topology): readonly RingNode[] {
   return machines
     .filter(({ role }) => role === 'ring-node')
     .map((machine) => {
       const { 'ring-node': settings = {}, attach = {} } = machine.userData.files;
-      const one = (type: string, tag: string | undefined) =>
+      const findTagged = (type: string, tag: string | undefined) =>
         taggedResource(resourcesOf(stacks, type), tag, settings['RING_NODE_NAME']);
-      const ownInterface = one('AWS::EC2::NetworkInterface', settings['RING_NODE_INTERFACE_TAG']);
-      const volume = one('AWS::EC2::Volume', attach['ATTACH_VOLUME_TAG']);
+      const ownInterface = findTagged('AWS::EC2::NetworkInterface', settings['RING_NODE_INTERFACE_TAG']);
+      const volume = findTagged('AWS::EC2::Volume', attach['ATTACH_VOLUME_TAG']);
       const {
         SubnetId: subnetId,
         GroupSet: groupSet,
         PrivateIpAddress: address,
       } = ownInterface.resource.Properties ?? {};
-      const groupTarget = values.target(items(groupSet)[0], ownInterface.stack);
+      const groupTarget = values.target(asArray(groupSet)[0], ownInterface.stack);
       const group = groups.find(({ key }) => groupTarget !== undefined && key === keyOf(groupTarget));
       if (group === undefined) throw new RangeError(`${keyOf(ownInterface)} has no security group from these stacks`);
       return {
@@ -61,9 +61,9 @@ export function readRing({ stacks, machines, networks, groups, values }: Topolog
 }
 
 /** @param tag the `key=value` tag by which the instance finds the resource. */
-function taggedResource(places: readonly StackResource[], tag = '', node = ''): StackResource {
+function taggedResource(resources: readonly StackResource[], tag = '', node = ''): StackResource {
   const at = tag.indexOf('=');
-  const found = places.filter(({ resource }) => tagOf(resource, tag.slice(0, at)) === tag.slice(at + 1));
+  const found = resources.filter(({ resource }) => tagOf(resource, tag.slice(0, at)) === tag.slice(at + 1));
   const [first, second] = found;
   if (first === undefined || second !== undefined) {
     throw new RangeError(`${node}: expected one resource tagged ${tag}, found ${found.length}`);

@@ -2,15 +2,15 @@
 
 import {
   type AssembledStack,
-  items,
+  asArray,
+  asObject,
   keyOf,
-  members,
   type Properties,
   resourcesOf,
   type StackResource,
   type TemplateValue,
 } from '../../operator/assembly.ts';
-import type { Target, Values } from './values.ts';
+import type { Target, ValueResolver } from './values.ts';
 
 export interface Statement {
   readonly effect: string;
@@ -39,17 +39,21 @@ export interface IamRole extends StackResource {
 /** Formats a reference that appears inside an ARN. */
 type Naming = (target: Target) => string;
 
-export function readRoles(stacks: readonly AssembledStack[], values: Values, naming?: Naming): readonly IamRole[] {
-  return resourcesOf(stacks, 'AWS::IAM::Role').map((place) => {
-    const properties = place.resource.Properties ?? {};
-    const read = (document: TemplateValue | undefined) => readStatements(document, place.stack, values, naming);
+export function readRoles(
+  stacks: readonly AssembledStack[],
+  values: ValueResolver,
+  naming?: Naming,
+): readonly IamRole[] {
+  return resourcesOf(stacks, 'AWS::IAM::Role').map((entry) => {
+    const properties = entry.resource.Properties ?? {};
+    const read = (document: TemplateValue | undefined) => readStatements(document, entry.stack, values, naming);
     return {
-      ...place,
-      key: keyOf(place),
-      description: String(properties['Description'] ?? place.id),
+      ...entry,
+      key: keyOf(entry),
+      description: String(properties['Description'] ?? entry.id),
       trusted: read(properties['AssumeRolePolicyDocument']),
-      statements: items(properties['Policies']).flatMap((policy) => read(members(policy)['PolicyDocument'])),
-      managedPolicies: items(properties['ManagedPolicyArns']).map((arn) => values.text(arn, place.stack)),
+      statements: asArray(properties['Policies']).flatMap((policy) => read(asObject(policy)['PolicyDocument'])),
+      managedPolicies: asArray(properties['ManagedPolicyArns']).map((arn) => values.text(arn, entry.stack)),
     };
   });
 }
@@ -75,45 +79,45 @@ const POLICY_PROPERTIES: Readonly<Record<string, string>> = {
 
 export function readResourcePolicies(
   stacks: readonly AssembledStack[],
-  values: Values,
+  values: ValueResolver,
   naming?: Naming,
 ): readonly ResourcePolicy[] {
-  return resourcesOf(stacks, ...Object.keys(POLICY_PROPERTIES)).flatMap((place) => {
-    const document = place.resource.Properties?.[POLICY_PROPERTIES[place.resource.Type] ?? ''];
+  return resourcesOf(stacks, ...Object.keys(POLICY_PROPERTIES)).flatMap((entry) => {
+    const document = entry.resource.Properties?.[POLICY_PROPERTIES[entry.resource.Type] ?? ''];
     if (document === undefined) return [];
     const parsed = typeof document === 'string' ? (JSON.parse(document) as TemplateValue) : document;
-    return [{ ...place, statements: readStatements(parsed, place.stack, values, naming) }];
+    return [{ ...entry, statements: readStatements(parsed, entry.stack, values, naming) }];
   });
 }
 
 function readStatements(
   document: TemplateValue | undefined,
   stack: AssembledStack,
-  values: Values,
+  values: ValueResolver,
   naming?: Naming,
 ): readonly Statement[] {
   const texts = (value: TemplateValue | undefined) => listOf(value).map((one) => values.text(one, stack, naming));
-  return items(members(document)['Statement']).map((statement) => {
+  return asArray(asObject(document)['Statement']).map((statement) => {
     const {
       Effect: effect,
       Principal: principal,
       Action: action,
       Resource: resource,
       Condition: condition,
-    } = members(statement);
+    } = asObject(statement);
     return {
       effect: String(effect),
       principals: principalsOf(principal).flatMap(texts),
       actions: texts(action),
       resources: texts(resource),
-      conditions: conditionsOf(members(condition), texts),
+      conditions: conditionsOf(asObject(condition), texts),
     };
   });
 }
 
 function principalsOf(principal: TemplateValue | undefined): readonly TemplateValue[] {
   if (principal === undefined) return [];
-  return typeof principal === 'string' ? [principal] : Object.values(members(principal));
+  return typeof principal === 'string' ? [principal] : Object.values(asObject(principal));
 }
 
 function conditionsOf(
@@ -121,7 +125,7 @@ function conditionsOf(
   texts: (value: TemplateValue | undefined) => readonly string[],
 ): Statement['conditions'] {
   return Object.entries(condition).flatMap(([operator, tests]) =>
-    Object.entries(members(tests)).map(([key, value]) => ({ operator, key, values: texts(value) })),
+    Object.entries(asObject(tests)).map(([key, value]) => ({ operator, key, values: texts(value) })),
   );
 }
 

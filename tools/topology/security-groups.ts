@@ -2,17 +2,17 @@
 
 import {
   type AssembledStack,
-  items,
+  asArray,
+  asObject,
   keyOf,
-  members,
   type Properties,
   resourcesOf,
   type StackResource,
   type TemplateValue,
 } from '../../operator/assembly.ts';
-import type { Machines } from './machines.ts';
+import type { Instances } from './machines.ts';
 import type { Networks, Subnet } from './network.ts';
-import type { Values } from './values.ts';
+import type { ValueResolver } from './values.ts';
 
 /** A resource that a security group is attached to. */
 interface GroupMember extends StackResource {
@@ -49,14 +49,14 @@ const RULES: Readonly<Record<string, Rule['way']>> = {
 
 export function readSecurityGroups(
   stacks: readonly AssembledStack[],
-  values: Values,
-  { networks, machines }: { readonly networks: Networks; readonly machines: readonly Machines[] },
+  values: ValueResolver,
+  { networks, machines }: { readonly networks: Networks; readonly machines: readonly Instances[] },
 ): readonly SecurityGroup[] {
-  const bearers = [...bearersOfMachines(machines), ...otherBearers(stacks, values, networks)];
-  const rules = [...rulesBeside(stacks, values), ...rulesWithin(stacks, values)];
+  const attachments = [...instanceAttachments(machines), ...otherAttachments(stacks, values, networks)];
+  const rules = [...standaloneRules(stacks, values), ...inlineRules(stacks, values)];
   return resourcesOf(stacks, 'AWS::EC2::SecurityGroup').map((place) => {
     const key = keyOf(place);
-    const own = bearers.filter(({ groups }) => groups.includes(key));
+    const own = attachments.filter(({ groups }) => groups.includes(key));
     return {
       ...place,
       key,
@@ -70,38 +70,43 @@ export function readSecurityGroups(
 
 type MemberOfGroups = GroupMember & { readonly groups: readonly string[] };
 
-function bearersOfMachines(machines: readonly Machines[]): readonly MemberOfGroups[] {
+function instanceAttachments(machines: readonly Instances[]): readonly MemberOfGroups[] {
   return machines.map((machine) => ({ ...machine, groups: machine.groups.map(keyOf) }));
 }
 
 /** Extracts the subnets and security groups of each resource type. */
-const BEARERS: Readonly<Record<string, (properties: Properties) => readonly [TemplateValue[], TemplateValue[]]>> = {
+const ATTACHMENT_READERS: Readonly<
+  Record<string, (properties: Properties) => readonly [TemplateValue[], TemplateValue[]]>
+> = {
   'AWS::ElasticLoadBalancingV2::LoadBalancer': (balancer) => [
-    [...items(balancer['Subnets']), ...items(balancer['SubnetMappings']).map((one) => members(one)['SubnetId'] ?? '')],
-    [...items(balancer['SecurityGroups'])],
+    [
+      ...asArray(balancer['Subnets']),
+      ...asArray(balancer['SubnetMappings']).map((one) => asObject(one)['SubnetId'] ?? ''),
+    ],
+    [...asArray(balancer['SecurityGroups'])],
   ],
   'AWS::EC2::VPCEndpoint': ({ SubnetIds: subnets, SecurityGroupIds: groups }) => [
-    [...items(subnets)],
-    [...items(groups)],
+    [...asArray(subnets)],
+    [...asArray(groups)],
   ],
-  'AWS::EC2::NetworkInterface': ({ SubnetId: subnet, GroupSet: groups }) => [[subnet ?? ''], [...items(groups)]],
+  'AWS::EC2::NetworkInterface': ({ SubnetId: subnet, GroupSet: groups }) => [[subnet ?? ''], [...asArray(groups)]],
   'AWS::OpenSearchService::Domain': ({ VPCOptions: options }) => [
-    [...items(members(options)['SubnetIds'])],
-    [...items(members(options)['SecurityGroupIds'])],
+    [...asArray(asObject(options)['SubnetIds'])],
+    [...asArray(asObject(options)['SecurityGroupIds'])],
   ],
   'AWS::ImageBuilder::InfrastructureConfiguration': ({ SubnetId: subnet, SecurityGroupIds: groups }) => [
     [subnet ?? ''],
-    [...items(groups)],
+    [...asArray(groups)],
   ],
 };
 
-function otherBearers(
+function otherAttachments(
   stacks: readonly AssembledStack[],
-  values: Values,
+  values: ValueResolver,
   networks: Networks,
 ): readonly MemberOfGroups[] {
-  return resourcesOf(stacks, ...Object.keys(BEARERS)).map((place) => {
-    const [subnets, groups] = BEARERS[place.resource.Type]?.(place.resource.Properties ?? {}) ?? [[], []];
+  return resourcesOf(stacks, ...Object.keys(ATTACHMENT_READERS)).map((place) => {
+    const [subnets, groups] = ATTACHMENT_READERS[place.resource.Type]?.(place.resource.Properties ?? {}) ?? [[], []];
     return {
       ...place,
       subnets: subnets.map((one) => networks.subnet(one, place.stack)),
@@ -114,7 +119,7 @@ function otherBearers(
 }
 
 /** Reads standalone ingress and egress resources. */
-function rulesBeside(stacks: readonly AssembledStack[], values: Values): readonly Rule[] {
+function standaloneRules(stacks: readonly AssembledStack[], values: ValueResolver): readonly Rule[] {
   return resourcesOf(stacks, ...Object.keys(RULES)).map((place) => {
     const properties = place.resource.Properties ?? {};
     const way = RULES[place.resource.Type] ?? 'in';
@@ -123,30 +128,31 @@ function rulesBeside(stacks: readonly AssembledStack[], values: Values): readonl
 }
 
 /** Reads inline rules, except the dummy egress rule that blocks all outbound traffic. */
-function rulesWithin(stacks: readonly AssembledStack[], values: Values): readonly Rule[] {
+function inlineRules(stacks: readonly AssembledStack[], values: ValueResolver): readonly Rule[] {
   return resourcesOf(stacks, 'AWS::EC2::SecurityGroup').flatMap((place) => {
     const { SecurityGroupIngress: ingress, SecurityGroupEgress: egress } = place.resource.Properties ?? {};
     const read = (way: Rule['way']) => (rule: TemplateValue) =>
-      readRule({ place, way, properties: members(rule), group: keyOf(place) }, values);
+      readRule({ place, way, properties: asObject(rule), group: keyOf(place) }, values);
     // A group without egress rules allows all outbound traffic.
-    const unsaid: Properties = { IpProtocol: '-1', CidrIp: '0.0.0.0/0', Description: 'default egress rule' };
-    const out = egress === undefined ? [unsaid] : items(egress).filter((rule) => !letsNothingOut(members(rule)));
-    return [...items(ingress).map(read('in')), ...out.map(read('out'))];
+    const defaultEgress: Properties = { IpProtocol: '-1', CidrIp: '0.0.0.0/0', Description: 'default egress rule' };
+    const out =
+      egress === undefined ? [defaultEgress] : asArray(egress).filter((rule) => !isDenyAllEgress(asObject(rule)));
+    return [...asArray(ingress).map(read('in')), ...out.map(read('out'))];
   });
 }
 
-function letsNothingOut({ CidrIp: cidr, IpProtocol: protocol }: Properties): boolean {
+function isDenyAllEgress({ CidrIp: cidr, IpProtocol: protocol }: Properties): boolean {
   return cidr === '255.255.255.255/32' && protocol === 'icmp';
 }
 
-interface Written {
+interface RuleSource {
   readonly place: StackResource;
   readonly way: Rule['way'];
   readonly properties: Properties;
   readonly group: string;
 }
 
-function readRule({ place, way, properties, group }: Written, values: Values): Rule {
+function readRule({ place, way, properties, group }: RuleSource, values: ValueResolver): Rule {
   const protocol = String(properties['IpProtocol']);
   return {
     ...place,
@@ -160,7 +166,7 @@ function readRule({ place, way, properties, group }: Written, values: Values): R
   };
 }
 
-function peerOf(way: Rule['way'], properties: Properties, stack: AssembledStack, values: Values): Peer {
+function peerOf(way: Rule['way'], properties: Properties, stack: AssembledStack, values: ValueResolver): Peer {
   const side = way === 'in' ? 'Source' : 'Destination';
   const group = properties[`${side}SecurityGroupId`];
   if (group !== undefined) return { group: groupKey(group, stack, values) };
@@ -169,7 +175,7 @@ function peerOf(way: Rule['way'], properties: Properties, stack: AssembledStack,
   return { cidr: values.text(properties['CidrIp'], stack) };
 }
 
-function groupKey(value: TemplateValue | undefined, stack: AssembledStack, values: Values): string {
+function groupKey(value: TemplateValue | undefined, stack: AssembledStack, values: ValueResolver): string {
   const target = values.target(value, stack);
   if (target === undefined) throw new RangeError(`${stack.name} refers to a security group outside these stacks`);
   return keyOf(target);

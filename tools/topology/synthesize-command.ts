@@ -4,9 +4,9 @@
  */
 
 import { loadEnvironments } from '../../regions/environments.ts';
-import { reportFaults } from '../report-faults.ts';
+import { reportConfigErrors } from '../report-faults.ts';
 import { synthesizeUnchecked } from './synthesize-unchecked.ts';
 
 const [folder, contentHash] = process.argv.slice(2);
 if (folder === undefined) throw new RangeError('got no folder, allowed: FOLDER [HASH]');
-void reportFaults(() => synthesizeUnchecked(loadEnvironments(), folder, contentHash));
+void reportConfigErrors(() => synthesizeUnchecked(loadEnvironments(), folder, contentHash));

@@ -1,6 +1,6 @@
 /** Parses EC2 user data into the role that it starts and the settings files that it writes. */
 
-import { items, members, type TemplateValue } from '../../operator/assembly.ts';
+import { asArray, asObject, type TemplateValue } from '../../operator/assembly.ts';
 
 export interface UserData {
   /** Undefined if the AMI's release has no program for this role. */
@@ -13,7 +13,7 @@ export interface UserData {
 
 const FILE = /^cat > \/etc\/picl-idp\/([a-z-]+)\.env <<'END'$/;
 const START = /^systemctl enable --now (picl-idp-([a-z-]+)\.service)$/;
-const START_BESIDE = /^systemctl enable --now --no-block ((?: ?picl-idp-[a-z-]+\.(?:service|timer))+)$/;
+const START_SIDECARS = /^systemctl enable --now --no-block ((?: ?picl-idp-[a-z-]+\.(?:service|timer))+)$/;
 const NOT_STARTED = /^# picl-idp-[a-z-]+\.service is not started: /;
 const PREAMBLE = ['#!/bin/sh', 'set -eu'];
 
@@ -23,17 +23,17 @@ const PREAMBLE = ['#!/bin/sh', 'set -eu'];
  * @returns undefined if the script contains any other intrinsic function.
  */
 export function scriptOf(userData: TemplateValue | undefined): string | undefined {
-  const { 'Fn::Base64': encoded } = members(userData);
+  const { 'Fn::Base64': encoded } = asObject(userData);
   return textOf(encoded);
 }
 
 function textOf(value: TemplateValue | undefined): string | undefined {
   if (typeof value === 'string') return value;
-  const { 'Fn::Join': join, 'Fn::ImportValue': imported, 'Fn::GetStackOutput': output } = members(value);
+  const { 'Fn::Join': join, 'Fn::ImportValue': imported, 'Fn::GetStackOutput': output } = asObject(value);
   if (typeof imported === 'string') return `<${imported}>`;
-  if (output !== undefined) return `<${members(output)['StackName']}:${members(output)['OutputName']}>`;
-  const [separator, parts] = items(join);
-  const texts = items(parts).map(textOf);
+  if (output !== undefined) return `<${asObject(output)['StackName']}:${asObject(output)['OutputName']}>`;
+  const [separator, parts] = asArray(join);
+  const texts = asArray(parts).map(textOf);
   return typeof separator === 'string' && texts.length > 0 && !texts.includes(undefined)
     ? texts.join(separator)
     : undefined;
@@ -63,11 +63,11 @@ function readStarts(lines: readonly string[]): Pick<UserData, 'role' | 'units'> 
   const roles: (string | undefined)[] = [];
   for (const line of lines) {
     const [, unit, role] = START.exec(line) ?? [];
-    const [, beside] = START_BESIDE.exec(line) ?? [];
+    const [, sidecars] = START_SIDECARS.exec(line) ?? [];
     if (unit !== undefined) {
       units.push(unit);
       roles.push(role);
-    } else if (beside !== undefined) units.push(...beside.split(' '));
+    } else if (sidecars !== undefined) units.push(...sidecars.split(' '));
     else if (NOT_STARTED.test(line)) roles.push(undefined);
     else throw new RangeError(`user data: got "${line}", allowed: settings files and one role`);
   }

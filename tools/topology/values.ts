@@ -2,9 +2,9 @@
 
 import {
   type AssembledStack,
-  items,
+  asArray,
+  asObject,
   keyOf,
-  members,
   type StackResource,
   type TemplateValue,
 } from '../../operator/assembly.ts';
@@ -15,7 +15,7 @@ export interface Target extends StackResource {
 }
 
 /** Resolves references between stacks. Every method throws a RangeError for a dangling reference. */
-export interface Values {
+export interface ValueResolver {
   /** Returns the referenced resource, or undefined for a literal or a joined string. */
   target(value: TemplateValue | undefined, stack: AssembledStack): Target | undefined;
   /** Renders a value as text, formatting each reference with `name`. */
@@ -23,12 +23,12 @@ export interface Values {
 }
 
 /** @param stacks the stacks among which references are resolved: one environment, or the release stacks. */
-export function createValues(stacks: readonly AssembledStack[]): Values {
+export function createValueResolver(stacks: readonly AssembledStack[]): ValueResolver {
   const exports = indexExports(stacks);
 
   /** Follows cross-stack references to the original value and the stack that defines it. */
-  function origin(value: TemplateValue | undefined, stack: AssembledStack): Written {
-    const object = members(value);
+  function origin(value: TemplateValue | undefined, stack: AssembledStack): ValueInStack {
+    const object = asObject(value);
     if ('Fn::ImportValue' in object) {
       const name = text(object['Fn::ImportValue'], stack);
       const found = exports.get(exportKey(stack, name));
@@ -37,7 +37,7 @@ export function createValues(stacks: readonly AssembledStack[]): Values {
       return origin(found.value, found.stack);
     }
     if ('Fn::GetStackOutput' in object) {
-      const { StackName: name, Region: region, OutputName: output } = members(object['Fn::GetStackOutput']);
+      const { StackName: name, Region: region, OutputName: output } = asObject(object['Fn::GetStackOutput']);
       const other = stacks.find((one) => one.name === name && one.region === (region ?? stack.region));
       const found = other?.template.Outputs?.[String(output)];
       if (other === undefined || found === undefined) {
@@ -50,7 +50,7 @@ export function createValues(stacks: readonly AssembledStack[]): Values {
 
   function target(given: TemplateValue | undefined, from: AssembledStack): Target | undefined {
     const { value, stack } = origin(given, from);
-    const { Ref: ref, 'Fn::GetAtt': attribute } = members(value);
+    const { Ref: ref, 'Fn::GetAtt': attribute } = asObject(value);
     if (ref === undefined && attribute === undefined) return undefined;
     const [id, name] = ref === undefined ? attributeParts(attribute) : [String(ref), 'Ref'];
     const resource = stack.template.Resources[id];
@@ -69,13 +69,13 @@ export function createValues(stacks: readonly AssembledStack[]): Values {
     const { value, stack } = origin(given, from);
     if (typeof value !== 'object' || value === null) return String(value);
     if (Array.isArray(value)) return value.map((one) => text(one, stack, name)).join(',');
-    const { Ref: pseudo, 'Fn::Join': join, 'Fn::Base64': encoded } = members(value);
+    const { Ref: pseudo, 'Fn::Join': join, 'Fn::Base64': encoded } = asObject(value);
     if (pseudo !== undefined) return pseudoParameter(String(pseudo), stack);
     if (encoded !== undefined) return text(encoded, stack, name);
     if (join === undefined)
       throw new RangeError(`${stack.name}: got ${JSON.stringify(value)}, allowed: references and Fn::Join`);
-    const [separator, parts] = items(join);
-    return items(parts)
+    const [separator, parts] = asArray(join);
+    return asArray(parts)
       .map((one) => text(one, stack, name))
       .join(String(separator));
   }
@@ -83,16 +83,16 @@ export function createValues(stacks: readonly AssembledStack[]): Values {
   return { target, text };
 }
 
-interface Written {
+interface ValueInStack {
   readonly value: TemplateValue;
   readonly stack: AssembledStack;
 }
 
-function indexExports(stacks: readonly AssembledStack[]): ReadonlyMap<string, Written> {
+function indexExports(stacks: readonly AssembledStack[]): ReadonlyMap<string, ValueInStack> {
   return new Map(
     stacks.flatMap((stack) =>
       Object.values(stack.template.Outputs ?? {}).flatMap(({ Value: value, Export: exported }) => {
-        const name = members(exported)['Name'];
+        const name = asObject(exported)['Name'];
         return typeof name === 'string' ? [[exportKey(stack, name), { value, stack }] as const] : [];
       }),
     ),

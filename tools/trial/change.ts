@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Properties } from '../../operator/assembly.ts';
-import { at, type Made, type Site } from './handlers/resource-handler.ts';
+import { at, type CreateResult, type ResourceContext } from './handlers/resource-handler.ts';
 import type { CreatedResource } from './resource-registry.ts';
 
 interface Change {
@@ -12,28 +12,28 @@ interface Change {
    * Applies the change in moto and returns the new ID and attributes.
    * @default - only the registry is updated, which the rehearsal reads
    */
-  readonly tell?: (site: Site, before: CreatedResource, declared: Properties) => Promise<Made>;
+  readonly apply?: (context: ResourceContext, before: CreatedResource, declared: Properties) => Promise<CreateResult>;
 }
 
 const CHANGES: Readonly<Record<string, Change>> = {
   'AWS::EC2::LaunchTemplate': {
     allowed: ['LaunchTemplateData', 'TagSpecifications'],
-    tell: async (site, { physicalId, attributes }, declared) => {
-      const answer = await site.call('ec2:CreateLaunchTemplateVersion', {
+    apply: async (context, { physicalId, attributes }, declared) => {
+      const response = await context.call('ec2:CreateLaunchTemplateVersion', {
         LaunchTemplateId: physicalId,
         LaunchTemplateData: declared['LaunchTemplateData'],
       });
-      const version = String(at(answer, 'LaunchTemplateVersion.VersionNumber'));
+      const version = String(at(response, 'LaunchTemplateVersion.VersionNumber'));
       // Moto tags new instances with the default version, regardless of the version that the group uses.
-      await site.call('ec2:ModifyLaunchTemplate', { LaunchTemplateId: physicalId, DefaultVersion: version });
+      await context.call('ec2:ModifyLaunchTemplate', { LaunchTemplateId: physicalId, DefaultVersion: version });
       return { physicalId, attributes: { ...attributes, LatestVersionNumber: version } };
     },
   },
   'AWS::AutoScaling::AutoScalingGroup': {
     allowed: ['MinSize', 'MaxSize', 'LaunchTemplate', 'HealthCheckGracePeriod', 'DefaultInstanceWarmup'],
-    tell: async (site, { physicalId, attributes }, declared) => {
+    apply: async (context, { physicalId, attributes }, declared) => {
       const { MinSize, MaxSize, LaunchTemplate, HealthCheckGracePeriod } = declared;
-      await site.call('autoscaling:UpdateAutoScalingGroup', {
+      await context.call('autoscaling:UpdateAutoScalingGroup', {
         AutoScalingGroupName: physicalId,
         ...{ MinSize, MaxSize, LaunchTemplate, HealthCheckGracePeriod },
       });
@@ -65,7 +65,7 @@ const CHANGES: Readonly<Record<string, Change>> = {
 /**
  * Types that are updated by replacement: the new resource gets a content-derived name, and the old one is then deleted.
  */
-export const REPLACED: readonly string[] = [
+export const REPLACED_TYPES: readonly string[] = [
   'AWS::ImageBuilder::Component',
   'AWS::ImageBuilder::Image',
   'AWS::ImageBuilder::ImageRecipe',
@@ -77,14 +77,18 @@ export const REPLACED: readonly string[] = [
  * Updates a resource to its newly declared properties.
  * @throws RangeError that names the properties whose update is not supported.
  */
-export async function changeResource(site: Site, before: CreatedResource, declared: Properties): Promise<Made> {
+export async function updateResource(
+  context: ResourceContext,
+  before: CreatedResource,
+  declared: Properties,
+): Promise<CreateResult> {
   const change = CHANGES[before.resource.Type];
   const differing = differingNames(before.declared, declared);
-  const refused = differing.filter((name) => change?.allowed.includes(name) !== true);
-  if (refused.length > 0)
-    throw new RangeError(`${refused.join(', ')}: changed, but the emulator does not support this update`);
+  const unsupported = differing.filter((name) => change?.allowed.includes(name) !== true);
+  if (unsupported.length > 0)
+    throw new RangeError(`${unsupported.join(', ')}: changed, but the emulator does not support this update`);
   const { physicalId, attributes } = before;
-  return change?.tell?.(site, before, declared) ?? { physicalId, attributes };
+  return change?.apply?.(context, before, declared) ?? { physicalId, attributes };
 }
 
 function differingNames(before: Properties, declared: Properties): readonly string[] {

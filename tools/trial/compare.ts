@@ -13,17 +13,17 @@ export function differencesOf(
   writeOnly: readonly string[] = [],
 ): readonly Difference[] {
   if (actual === undefined) return [{ path: '', declared, actual }];
-  return compareMembers('', declared, actual, writeOnly);
+  return compareFields('', declared, actual, writeOnly);
 }
 
-function compareMembers(
+function compareFields(
   path: string,
   declared: object,
   actual: object,
   writeOnly: readonly string[],
 ): readonly Difference[] {
   return Object.entries(declared).flatMap(([name, value]) => {
-    const found = memberOf(actual, name);
+    const found = getField(actual, name);
     if (writeOnly.includes(name) && (found === undefined || found === null)) return [];
     return compare(path === '' ? name : `${path}.${name}`, value, found, writeOnly);
   });
@@ -35,7 +35,7 @@ function compare(
   actual: unknown,
   writeOnly: readonly string[],
 ): readonly Difference[] {
-  const [wanted, found] = [parsed(declared), parsed(actual)];
+  const [wanted, found] = [parseIfJson(declared), parseIfJson(actual)];
   if (Array.isArray(wanted)) {
     // Ignore list order. APIs may also return a single item without its list, as in IAM policies.
     const others = Array.isArray(found) ? found : found === undefined || found === null ? [] : [found];
@@ -43,23 +43,24 @@ function compare(
     return missing.length === 0 ? [] : [{ path, declared: missing, actual }];
   }
   if (typeof wanted === 'object' && wanted !== null) {
-    return compareMembers(path, wanted, typeof found === 'object' && found !== null ? found : {}, writeOnly);
+    return compareFields(path, wanted, typeof found === 'object' && found !== null ? found : {}, writeOnly);
   }
   return String(wanted) === String(found) ? [] : [{ path, declared, actual }];
 }
 
 /** Falls back to a case-insensitive lookup, because some APIs use camelCase where templates use PascalCase. */
-function memberOf(object: object, name: string): unknown {
-  const key = Object.keys(object).find((one) => one === name) ?? Object.keys(object).find((one) => isAlike(one, name));
+function getField(object: object, name: string): unknown {
+  const key =
+    Object.keys(object).find((one) => one === name) ?? Object.keys(object).find((one) => equalsIgnoreCase(one, name));
   return key === undefined ? undefined : (object as Record<string, unknown>)[key];
 }
 
-function isAlike(one: string, other: string): boolean {
+function equalsIgnoreCase(one: string, other: string): boolean {
   return one.toLowerCase() === other.toLowerCase();
 }
 
 /** Parses JSON strings, because documents such as policies can be either strings or objects. */
-function parsed(value: unknown): unknown {
+function parseIfJson(value: unknown): unknown {
   if (typeof value !== 'string' || !/^\s*[[{]/.test(value)) return value;
   try {
     return JSON.parse(value);

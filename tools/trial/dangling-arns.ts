@@ -3,7 +3,7 @@
  * fail only on first use.
  */
 
-import { members, type Properties } from '../../operator/assembly.ts';
+import { asObject, type Properties } from '../../operator/assembly.ts';
 import type { CreatedResource, Difference, ResourceRegistry } from './resource-registry.ts';
 
 interface NamedType {
@@ -33,7 +33,7 @@ export function danglingArns(
   { declared }: Pick<CreatedResource, 'declared'>,
   registry: ResourceRegistry,
 ): readonly Difference[] {
-  return texts('', declared).flatMap(({ path, text }) =>
+  return collectStrings('', declared).flatMap(({ path, text }) =>
     [...text.matchAll(ARN)]
       .filter(([, service = '', region = '', , resource = '']) => {
         const namedType = NAMED_TYPES[service];
@@ -61,11 +61,11 @@ function exists(
 }
 
 function replicaRegions({ ReplicaRegions: replicas }: Properties): readonly string[] {
-  return Array.isArray(replicas) ? replicas.map((one) => String(members(one)['Region'])) : [];
+  return Array.isArray(replicas) ? replicas.map((one) => String(asObject(one)['Region'])) : [];
 }
 
-function texts(path: string, value: unknown): readonly { readonly path: string; readonly text: string }[] {
+function collectStrings(path: string, value: unknown): readonly { readonly path: string; readonly text: string }[] {
   if (typeof value === 'string') return [{ path, text: value }];
   if (typeof value !== 'object' || value === null) return [];
-  return Object.entries(value).flatMap(([key, one]) => texts(path === '' ? key : `${path}.${key}`, one));
+  return Object.entries(value).flatMap(([key, one]) => collectStrings(path === '' ? key : `${path}.${key}`, one));
 }

@@ -5,15 +5,15 @@
 
 import type { AssembledStack } from '../../operator/assembly.ts';
 import { type Moto, MotoRefused } from '../moto/moto.ts';
-import { type Account, makeOrChange } from './make.ts';
-import { neededBy, resourcesInOrder, stacksInOrder } from './order.ts';
+import { type Account, createOrUpdate } from './make.ts';
+import { dependenciesOf, resourcesInOrder, stacksInOrder } from './order.ts';
 import { createOutputs, NotMade, type Outputs } from './outputs.ts';
-import { removeStack, removeWhatIsGone } from './removal.ts';
+import { removeObsoleteResources, removeStack } from './removal.ts';
 import { createResourceRegistry, type ResourceRegistry } from './resource-registry.ts';
 import { scopeOf } from './scope.ts';
 
 /** A resource that could not be created. */
-export interface Fault {
+export interface ResourceFailure {
   readonly stack: string;
   readonly id: string;
   readonly type: string;
@@ -24,7 +24,7 @@ export interface Fault {
 
 export interface Deployed {
   readonly registry: ResourceRegistry;
-  readonly faults: readonly Fault[];
+  readonly faults: readonly ResourceFailure[];
 }
 
 type OnStack = (stack: AssembledStack) => Promise<void> | void;
@@ -36,7 +36,7 @@ export interface Deployment {
    * Deploys stacks in dependency order. A failed resource blocks only its dependents, so one run reports all errors.
    * @param onStack awaited after each stack.
    */
-  deploy(stacks: readonly AssembledStack[], onStack?: OnStack): Promise<readonly Fault[]>;
+  deploy(stacks: readonly AssembledStack[], onStack?: OnStack): Promise<readonly ResourceFailure[]>;
   /**
    * Deletes a stack's resources.
    * @throws Error if another stack imports one of its exports, or if moto rejects a deletion.
@@ -64,12 +64,12 @@ export function createDeployment(moto: Moto, onChange: Account['onChange'] = asy
   return {
     registry: account.registry,
     deploy: async (stacks, onStack = () => undefined) => {
-      const faults: Fault[] = [];
+      const faults: ResourceFailure[] = [];
       for (const stack of stacksInOrder(stacks)) {
-        const refused = await faultOf({ stack, id: 'template', type: 'the whole' }, async () => {
+        const stackFailure = await captureFailure({ stack, id: 'template', type: 'the whole' }, async () => {
           faults.push(...(await deployStack(stack, account)));
         });
-        if (refused !== undefined) faults.push(refused);
+        if (stackFailure !== undefined) faults.push(stackFailure);
         await onStack(stack);
       }
       return faults;
@@ -87,35 +87,35 @@ export async function deploy(stacks: readonly AssembledStack[], moto: Moto, onSt
   return { registry: deployment.registry, faults: await deployment.deploy(stacks, onStack) };
 }
 
-async function deployStack(stack: AssembledStack, account: Account): Promise<readonly Fault[]> {
+async function deployStack(stack: AssembledStack, account: Account): Promise<readonly ResourceFailure[]> {
   const { template } = stack;
   const scope = await scopeOf(stack, account);
-  const creations = new Map<string, Promise<Fault | undefined>>();
+  const creations = new Map<string, Promise<ResourceFailure | undefined>>();
   for (const id of resourcesInOrder(template)) {
-    const needed = neededBy(template, id).map((one) => creations.get(one));
+    const dependencies = dependenciesOf(template, id).map((one) => creations.get(one));
     // Independent resources are requested concurrently to keep moto busy.
-    const made = Promise.all(needed).then((faults) => {
+    const creation = Promise.all(dependencies).then((faults) => {
       const cause = faults.find((fault) => fault !== undefined);
-      return faultOf({ stack, id, type: template.Resources[id]?.Type ?? '' }, () => {
+      return captureFailure({ stack, id, type: template.Resources[id]?.Type ?? '' }, () => {
         if (cause !== undefined) throw new NotMade(`${stack.name}/${cause.id} was not created`);
-        return makeOrChange(stack, id, scope, account);
+        return createOrUpdate(stack, id, scope, account);
       });
     });
-    creations.set(id, made);
+    creations.set(id, creation);
   }
   const faults = await Promise.all([...creations.values()]);
   // After a failure, obsolete resources are kept for the rollback.
-  if (faults.every((fault) => fault === undefined)) await removeWhatIsGone(stack, account);
+  if (faults.every((fault) => fault === undefined)) await removeObsoleteResources(stack, account);
   for (const id of Object.keys(template.Outputs ?? {})) {
-    faults.push(await faultOf({ stack, id, type: 'output' }, () => account.outputs.add(stack, id, scope)));
+    faults.push(await captureFailure({ stack, id, type: 'output' }, () => account.outputs.add(stack, id, scope)));
   }
   return faults.filter((fault) => fault !== undefined);
 }
 
-async function faultOf(
+async function captureFailure(
   { stack, id, type }: { readonly stack: AssembledStack; readonly id: string; readonly type: string },
   step: () => Promise<void> | void,
-): Promise<Fault | undefined> {
+): Promise<ResourceFailure | undefined> {
   try {
     await step();
     return undefined;

@@ -1,7 +1,7 @@
 /** Resolves CloudFormation dynamic references, such as `{{resolve:ssm:NAME}}` and `{{resolve:secretsmanager:NAME}}`. */
 
 import type { Properties, TemplateValue } from '../../operator/assembly.ts';
-import { type Ask, at } from './handlers/resource-handler.ts';
+import { at, type ReadCall } from './handlers/resource-handler.ts';
 
 const REFERENCE = /\{\{resolve:([a-z0-9-]+):([^}]+)\}\}/g;
 /**
@@ -15,42 +15,47 @@ const SECRET =
  * Resolves all dynamic references in a value.
  * @throws the service's error, or a RangeError for an invalid reference.
  */
-export async function lookUp(value: TemplateValue, ask: Ask): Promise<TemplateValue> {
-  if (typeof value === 'string') return lookUpText(value, ask);
+export async function resolveDynamicReferences(value: TemplateValue, query: ReadCall): Promise<TemplateValue> {
+  if (typeof value === 'string') return resolveInString(value, query);
   if (typeof value !== 'object' || value === null) return value;
-  if (Array.isArray(value)) return Promise.all(value.map((one: TemplateValue) => lookUp(one, ask)));
-  const entries = Object.entries(value as Properties).map(async ([key, one]) => [key, await lookUp(one, ask)] as const);
+  if (Array.isArray(value)) return Promise.all(value.map((one: TemplateValue) => resolveDynamicReferences(one, query)));
+  const entries = Object.entries(value as Properties).map(
+    async ([key, one]) => [key, await resolveDynamicReferences(one, query)] as const,
+  );
   return Object.fromEntries(await Promise.all(entries));
 }
 
-async function lookUpText(text: string, ask: Ask): Promise<string> {
+async function resolveInString(text: string, query: ReadCall): Promise<string> {
   let found = text;
-  for (const [reference, service = '', place = ''] of text.matchAll(REFERENCE)) {
+  for (const [reference, service = '', referenceKey = ''] of text.matchAll(REFERENCE)) {
     const value =
-      service === 'secretsmanager' ? await secretValue(place, ask) : await parameterValue(service, place, ask);
+      service === 'secretsmanager'
+        ? await secretValue(referenceKey, query)
+        : await parameterValue(service, referenceKey, query);
     found = found.replace(reference, () => value);
   }
   return found;
 }
 
-async function parameterValue(service: string, Name: string, ask: Ask): Promise<string> {
+async function parameterValue(service: string, Name: string, query: ReadCall): Promise<string> {
   if (service !== 'ssm' && service !== 'ssm-secure') {
     throw new RangeError(`dynamic reference: got ${service}, allowed: ssm, ssm-secure, secretsmanager`);
   }
-  const answer = await ask('ssm:GetParameter', { Name, WithDecryption: service === 'ssm-secure' });
-  return String(at(answer, 'Parameter.Value'));
+  const response = await query('ssm:GetParameter', { Name, WithDecryption: service === 'ssm-secure' });
+  return String(at(response, 'Parameter.Value'));
 }
 
-async function secretValue(place: string, ask: Ask): Promise<string> {
-  const [, SecretId, member = '', stage = '', version = ''] = SECRET.exec(place) ?? [];
-  if (SecretId === undefined) throw new RangeError(`dynamic reference: got ${place}, allowed: SECRET:SecretString:KEY`);
-  const { SecretString: text } = await ask('secretsmanager:GetSecretValue', {
+async function secretValue(referenceKey: string, query: ReadCall): Promise<string> {
+  const [, SecretId, jsonKey = '', stage = '', version = ''] = SECRET.exec(referenceKey) ?? [];
+  if (SecretId === undefined)
+    throw new RangeError(`dynamic reference: got ${referenceKey}, allowed: SECRET:SecretString:KEY`);
+  const { SecretString: text } = await query('secretsmanager:GetSecretValue', {
     SecretId,
     ...(stage === '' ? {} : { VersionStage: stage }),
     ...(version === '' ? {} : { VersionId: version }),
   });
-  if (member === '') return String(text);
-  const value = at(JSON.parse(String(text)), member);
-  if (value === undefined) throw new RangeError(`dynamic reference: the secret ${SecretId} has no key ${member}`);
+  if (jsonKey === '') return String(text);
+  const value = at(JSON.parse(String(text)), jsonKey);
+  if (value === undefined) throw new RangeError(`dynamic reference: the secret ${SecretId} has no key ${jsonKey}`);
   return String(value);
 }

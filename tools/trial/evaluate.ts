@@ -1,6 +1,6 @@
 /** Evaluates CloudFormation intrinsic functions and conditions against the resources created so far. */
 
-import { items, members, type Properties, type TemplateValue } from '../../operator/assembly.ts';
+import { asArray, asObject, type Properties, type TemplateValue } from '../../operator/assembly.ts';
 
 /** The lookups that intrinsic functions need. Each throws if the value does not exist yet. */
 export interface Scope {
@@ -14,15 +14,15 @@ export interface Scope {
 }
 
 /** The result of `AWS::NoValue`. The enclosing property or list item is removed. */
-const NOTHING = Symbol('AWS::NoValue');
-type Evaluated = TemplateValue | typeof NOTHING;
+const NO_VALUE = Symbol('AWS::NoValue');
+type Evaluated = TemplateValue | typeof NO_VALUE;
 
 const FUNCTIONS: Readonly<Record<string, (argument: TemplateValue, scope: Scope) => Evaluated>> = {
-  Ref: (name, scope) => (name === 'AWS::NoValue' ? NOTHING : scope.ref(String(name))),
+  Ref: (name, scope) => (name === 'AWS::NoValue' ? NO_VALUE : scope.ref(String(name))),
   'Fn::GetAtt': (argument, scope) => scope.attribute(...attributeParts(argument)),
   'Fn::ImportValue': (name, scope) => scope.exported(textOf(name, scope)),
   'Fn::GetStackOutput': (argument, scope) => {
-    const { StackName: stackName, Region: region, OutputName: outputName } = members(evaluate(argument, scope));
+    const { StackName: stackName, Region: region, OutputName: outputName } = asObject(evaluate(argument, scope));
     return scope.output({
       stackName: String(stackName),
       region: region === undefined ? undefined : String(region),
@@ -30,24 +30,25 @@ const FUNCTIONS: Readonly<Record<string, (argument: TemplateValue, scope: Scope)
     });
   },
   'Fn::Join': (argument, scope) => {
-    const [separator, parts] = items(argument);
-    return items(evaluate(parts, scope)).map(String).join(String(separator));
+    const [separator, parts] = asArray(argument);
+    return asArray(evaluate(parts, scope)).map(String).join(String(separator));
   },
   'Fn::Sub': substitute,
   'Fn::Select': (argument, scope) => {
-    const [index, list] = items(evaluate(argument, scope));
-    const found = items(list)[Number(index)];
-    if (found === undefined) throw new RangeError(`Fn::Select: got ${index}, allowed: 0 to ${items(list).length - 1}`);
+    const [index, list] = asArray(evaluate(argument, scope));
+    const found = asArray(list)[Number(index)];
+    if (found === undefined)
+      throw new RangeError(`Fn::Select: got ${index}, allowed: 0 to ${asArray(list).length - 1}`);
     return found;
   },
   'Fn::Split': (argument, scope) => {
-    const [separator, text] = items(evaluate(argument, scope));
+    const [separator, text] = asArray(evaluate(argument, scope));
     return String(text).split(String(separator));
   },
   'Fn::Base64': (text, scope) => Buffer.from(textOf(text, scope)).toString('base64'),
   'Fn::If': (argument, scope) => {
-    const [name, yes, no] = items(argument);
-    return evaluated((holds({ Condition: name ?? '' }, scope) ? yes : no) ?? null, scope);
+    const [name, yes, no] = asArray(argument);
+    return evaluateNode((evaluateCondition({ Condition: name ?? '' }, scope) ? yes : no) ?? null, scope);
   },
 };
 
@@ -56,29 +57,29 @@ const FUNCTIONS: Readonly<Record<string, (argument: TemplateValue, scope: Scope)
  * @throws RangeError for an unsupported function or an unresolved reference.
  */
 export function evaluate(value: TemplateValue | undefined, scope: Scope): TemplateValue {
-  const found = evaluated(value ?? null, scope);
-  return found === NOTHING ? null : found;
+  const found = evaluateNode(value ?? null, scope);
+  return found === NO_VALUE ? null : found;
 }
 
 /** Evaluates a condition expression. */
-export function holds(condition: TemplateValue, scope: Scope): boolean {
-  const [[name, argument] = ['', null], ...others] = Object.entries(members(condition));
-  const parts = items(argument);
+export function evaluateCondition(condition: TemplateValue, scope: Scope): boolean {
+  const [[name, argument] = ['', null], ...others] = Object.entries(asObject(condition));
+  const parts = asArray(argument);
   if (others.length === 0) {
-    if (name === 'Condition') return holds(scope.condition(String(argument)), scope);
+    if (name === 'Condition') return evaluateCondition(scope.condition(String(argument)), scope);
     if (name === 'Fn::Equals') return textOf(parts[0], scope) === textOf(parts[1], scope);
-    if (name === 'Fn::Not') return !holds(parts[0] ?? null, scope);
-    if (name === 'Fn::And') return parts.every((part) => holds(part, scope));
-    if (name === 'Fn::Or') return parts.some((part) => holds(part, scope));
+    if (name === 'Fn::Not') return !evaluateCondition(parts[0] ?? null, scope);
+    if (name === 'Fn::And') return parts.every((part) => evaluateCondition(part, scope));
+    if (name === 'Fn::Or') return parts.some((part) => evaluateCondition(part, scope));
   }
   const allowed = 'Condition, Fn::Equals, Fn::Not, Fn::And, Fn::Or';
   throw new RangeError(`condition: got ${JSON.stringify(condition)}, allowed: ${allowed}`);
 }
 
-function evaluated(value: TemplateValue, scope: Scope): Evaluated {
+function evaluateNode(value: TemplateValue, scope: Scope): Evaluated {
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) {
-    return value.map((one: TemplateValue) => evaluated(one, scope)).filter((one) => one !== NOTHING);
+    return value.map((one: TemplateValue) => evaluateNode(one, scope)).filter((one) => one !== NO_VALUE);
   }
   const entries = Object.entries(value as Properties);
   const [[name, argument] = ['', null]] = entries;
@@ -92,18 +93,18 @@ function evaluated(value: TemplateValue, scope: Scope): Evaluated {
   }
   return Object.fromEntries(
     entries.flatMap(([key, one]) => {
-      const found = evaluated(one, scope);
-      return found === NOTHING ? [] : [[key, found] as const];
+      const found = evaluateNode(one, scope);
+      return found === NO_VALUE ? [] : [[key, found] as const];
     }),
   );
 }
 
 function substitute(argument: TemplateValue, scope: Scope): string {
   const [text, given] = Array.isArray(argument) ? (argument as readonly TemplateValue[]) : [argument];
-  const own = members(given);
+  const variables = asObject(given);
   return String(text).replace(/\$\{(!?)([^}]+)\}/g, (_, literal: string, name: string) => {
     if (literal !== '') return `\${${name}}`;
-    if (own[name] !== undefined) return textOf(own[name], scope);
+    if (variables[name] !== undefined) return textOf(variables[name], scope);
     return String(name.includes('.') ? scope.attribute(...attributeParts(name)) : scope.ref(name));
   });
 }

@@ -4,7 +4,7 @@ import type { Moto } from '../moto/moto.ts';
 import { differencesOf } from './compare.ts';
 import { danglingArns } from './dangling-arns.ts';
 import { HANDLERS } from './handlers/all.ts';
-import type { Ask } from './handlers/resource-handler.ts';
+import type { ReadCall } from './handlers/resource-handler.ts';
 import type { CreatedResource, Difference, ResourceRegistry } from './resource-registry.ts';
 import { cachedReader } from './site.ts';
 
@@ -25,25 +25,25 @@ export interface Inspected {
 
 /** Compares each resource that moto supports with its template, and checks all resources for dangling ARNs. */
 export async function inspect(registry: ResourceRegistry, moto: Moto): Promise<readonly Inspected[]> {
-  const regions = new Map<string, Ask>();
+  const regions = new Map<string, ReadCall>();
   return Promise.all(
     registry.resources.map(async (resource) => {
       const { region } = resource.stack;
-      const ask = regions.get(region) ?? cachedReader(moto, region);
-      regions.set(region, ask);
-      return { resource, differences: [...(await inspectOne(resource, ask)), ...danglingArns(resource, registry)] };
+      const query = regions.get(region) ?? cachedReader(moto, region);
+      regions.set(region, query);
+      return { resource, differences: [...(await inspectOne(resource, query)), ...danglingArns(resource, registry)] };
     }),
   );
 }
 
-async function inspectOne(resource: CreatedResource, ask: Ask): Promise<readonly Difference[]> {
+async function inspectOne(resource: CreatedResource, query: ReadCall): Promise<readonly Difference[]> {
   const { declared } = resource;
   const handler = HANDLERS[resource.resource.Type];
   if (handler?.read === undefined) return [];
   const hasOwnersTags = Object.keys(resource.stack.tags).some((key) => !key.startsWith('picl-idp:'));
   const writeOnly = [...(handler.writeOnly ?? []), ...(hasOwnersTags ? TAG_PROPERTIES : [])];
   try {
-    return differencesOf(declared, await handler.read(ask, resource, declared), writeOnly);
+    return differencesOf(declared, await handler.read(query, resource, declared), writeOnly);
   } catch (error) {
     // Some services report a missing resource as an error.
     return [{ path: '', declared, actual: String(error) }];

@@ -1,17 +1,17 @@
 /** Creates or updates one resource through its service API. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { type AssembledStack, members, type Resource } from '../../operator/assembly.ts';
+import { type AssembledStack, asObject, type Resource } from '../../operator/assembly.ts';
 import type { Moto } from '../moto/moto.ts';
-import { changeResource, REPLACED } from './change.ts';
-import { lookUp } from './dynamic-references.ts';
-import { evaluate, holds, type Scope } from './evaluate.ts';
+import { REPLACED_TYPES, updateResource } from './change.ts';
+import { resolveDynamicReferences } from './dynamic-references.ts';
+import { evaluate, evaluateCondition, type Scope } from './evaluate.ts';
 import { HANDLERS } from './handlers/all.ts';
-import type { ResourceHandler, Site } from './handlers/resource-handler.ts';
+import type { ResourceContext, ResourceHandler } from './handlers/resource-handler.ts';
 import type { Outputs } from './outputs.ts';
 import { removeResource } from './removal.ts';
 import type { Coverage, CreatedResource, WritableRegistry } from './resource-registry.ts';
-import { cachedReader, siteOf } from './site.ts';
+import { cachedReader, createResourceContext } from './site.ts';
 
 export interface Account {
   readonly moto: Moto;
@@ -25,53 +25,55 @@ export interface Account {
 }
 
 /** Creates a resource, or updates it to match its template. An unchanged resource is left alone. */
-export async function makeOrChange(stack: AssembledStack, id: string, scope: Scope, account: Account): Promise<void> {
+export async function createOrUpdate(stack: AssembledStack, id: string, scope: Scope, account: Account): Promise<void> {
   const { moto, registry } = account;
   const resource = stack.template.Resources[id];
-  if (resource === undefined || !isWanted(resource, scope)) return;
+  if (resource === undefined || !conditionIsMet(resource, scope)) return;
   const handler = HANDLERS[resource.Type];
   if (handler === undefined) {
     throw new RangeError(`type: got ${resource.Type}, which has no handler in tools/trial/handlers`);
   }
-  const declared = members(await lookUp(evaluate(resource.Properties ?? {}, scope), cachedReader(moto, stack.region)));
-  const site = siteOf({ stack, id }, { moto, registry });
-  const standing = registry.byLogicalId(stack.name, id);
-  if (standing !== undefined && !REPLACED.includes(resource.Type)) {
-    await change(standing, { stack, id, resource, declared }, site, account);
+  const declared = asObject(
+    await resolveDynamicReferences(evaluate(resource.Properties ?? {}, scope), cachedReader(moto, stack.region)),
+  );
+  const context = createResourceContext({ stack, id }, { moto, registry });
+  const existing = registry.byLogicalId(stack.name, id);
+  if (existing !== undefined && !REPLACED_TYPES.includes(resource.Type)) {
+    await change(existing, { stack, id, resource, declared }, context, account);
     return;
   }
-  if (standing !== undefined && isDeepStrictEqual(standing.declared, declared)) return;
+  if (existing !== undefined && isDeepStrictEqual(existing.declared, declared)) return;
   const before = await takenNames(handler, resource.Type, stack, account);
-  const made = await handler.make(site, declared);
+  const made = await handler.make(context, declared);
   const other = handler.taken && registry.byPhysicalId(made.physicalId, stack.region);
   if (other !== undefined || before.includes(made.physicalId)) {
     const holder = other === undefined ? 'a pre-existing resource' : `${other.stack.name}/${other.id}`;
     throw new RangeError(`${made.physicalId} is taken by ${holder}`);
   }
   // Free the old name, so that a rollback can recreate the resource.
-  if (standing !== undefined) await removeResource(standing, account);
+  if (existing !== undefined) await removeResource(existing, account);
   registry.add({ stack, id, resource, ...made, declared, coverage: coverageOf(handler) });
 }
 
 async function change(
-  standing: CreatedResource,
+  existing: CreatedResource,
   wanted: Pick<CreatedResource, 'stack' | 'id' | 'resource' | 'declared'>,
-  site: Site,
+  context: ResourceContext,
   { registry, onChange }: Account,
 ): Promise<void> {
-  const { Type: type } = standing.resource;
+  const { Type: type } = existing.resource;
   // Remove first, because the registry keeps the first entry for a physical ID.
   const replace = (one: CreatedResource) => {
-    registry.remove(standing);
+    registry.remove(existing);
     registry.add(one);
   };
   if (type !== wanted.resource.Type)
     throw new RangeError(`type: got ${wanted.resource.Type}, but the existing resource is ${type}`);
-  if (isDeepStrictEqual(standing.declared, wanted.declared)) {
-    replace({ ...standing, ...wanted });
+  if (isDeepStrictEqual(existing.declared, wanted.declared)) {
+    replace({ ...existing, ...wanted });
     return;
   }
-  const changed = { ...standing, ...wanted, ...(await changeResource(site, standing, wanted.declared)) };
+  const changed = { ...existing, ...wanted, ...(await updateResource(context, existing, wanted.declared)) };
   replace(changed);
   await onChange(changed);
 }
@@ -94,6 +96,6 @@ function takenNames(
   return names;
 }
 
-function isWanted({ Condition: condition }: Resource, scope: Scope): boolean {
-  return condition === undefined || holds({ Condition: condition }, scope);
+function conditionIsMet({ Condition: condition }: Resource, scope: Scope): boolean {
+  return condition === undefined || evaluateCondition({ Condition: condition }, scope);
 }

@@ -1,12 +1,15 @@
 /** Sorts stacks, and the resources within a stack, into dependency order. */
 
-import { type AssembledStack, members, type Template, type TemplateValue } from '../../operator/assembly.ts';
+import { type AssembledStack, asObject, type Template, type TemplateValue } from '../../operator/assembly.ts';
 import { attributeParts } from './evaluate.ts';
 
 /** Returns stacks in the order that `cdk deploy` uses. */
 export function stacksInOrder(stacks: readonly AssembledStack[]): readonly AssembledStack[] {
   const byName = new Map(stacks.map((stack) => [stack.name, stack]));
-  return inOrder([...byName.keys()], (name) => byName.get(name)?.dependencies.filter((one) => byName.has(one)) ?? [])
+  return topologicalSort(
+    [...byName.keys()],
+    (name) => byName.get(name)?.dependencies.filter((one) => byName.has(one)) ?? [],
+  )
     .map((name) => byName.get(name))
     .filter((stack) => stack !== undefined);
 }
@@ -16,11 +19,11 @@ export function stacksInOrder(stacks: readonly AssembledStack[]): readonly Assem
  * @throws RangeError for a circular dependency.
  */
 export function resourcesInOrder(template: Template): readonly string[] {
-  return inOrder(Object.keys(template.Resources), (id) => neededBy(template, id));
+  return topologicalSort(Object.keys(template.Resources), (id) => dependenciesOf(template, id));
 }
 
 /** Returns the resources in the same template that a resource references or lists in `DependsOn`. */
-export function neededBy({ Resources: resources }: Template, id: string): readonly string[] {
+export function dependenciesOf({ Resources: resources }: Template, id: string): readonly string[] {
   const { Properties: properties = {}, DependsOn: dependsOn = [] } = resources[id] ?? {};
   const needed = new Set([dependsOn, ...referredIds(properties)].flat());
   return [...needed].filter((one) => one in resources);
@@ -30,7 +33,7 @@ export function neededBy({ Resources: resources }: Template, id: string): readon
 function referredIds(value: TemplateValue): readonly string[] {
   if (typeof value !== 'object' || value === null) return [];
   if (Array.isArray(value)) return value.flatMap(referredIds);
-  const { Ref: ref, 'Fn::GetAtt': attribute, 'Fn::Sub': text } = members(value);
+  const { Ref: ref, 'Fn::GetAtt': attribute, 'Fn::Sub': text } = asObject(value);
   const [format] = Array.isArray(text) ? text : [text];
   return [
     ...(typeof ref === 'string' ? [ref] : []),
@@ -40,7 +43,7 @@ function referredIds(value: TemplateValue): readonly string[] {
   ];
 }
 
-function inOrder(names: readonly string[], needs: (name: string) => readonly string[]): readonly string[] {
+function topologicalSort(names: readonly string[], needs: (name: string) => readonly string[]): readonly string[] {
   const ordered = new Set<string>();
   const visit = (name: string, path: readonly string[]): void => {
     if (ordered.has(name)) return;

@@ -1,6 +1,6 @@
 /** Exports and outputs of stacks, available once their stack is deployed. */
 
-import { type AssembledStack, members, type TemplateValue } from '../../operator/assembly.ts';
+import { type AssembledStack, asObject, type TemplateValue } from '../../operator/assembly.ts';
 import { evaluate, type Scope } from './evaluate.ts';
 
 /** A value is unavailable because the resource that it depends on failed. */
@@ -47,10 +47,10 @@ export function createOutputs(): Outputs {
   return {
     add: ({ name: from, region, template }, name, scope) => {
       const { Value: value = null, Export: exported } = template.Outputs?.[name] ?? {};
-      const output = computed(value, scope);
+      const output = tryEvaluate(value, scope);
       outputs.set(`${region} ${from} ${name}`, output);
       if (exported !== undefined) {
-        const exportName = String(evaluate(members(exported)['Name'], scope));
+        const exportName = String(evaluate(asObject(exported)['Name'], scope));
         const key = `${region} ${exportName}`;
         const before = exports.get(key);
         if (before !== undefined && before.from !== from)
@@ -63,10 +63,10 @@ export function createOutputs(): Outputs {
     exported: ({ region, name: importer }, name) => {
       const found = exports.get(`${region} ${name}`);
       found?.importers.add(importer);
-      return foundOutput(found?.output, `imports ${name}, which no stack exports yet`);
+      return requireOutput(found?.output, `imports ${name}, which no stack exports yet`);
     },
     output: (to, { stackName, region = to.region, outputName }) =>
-      foundOutput(
+      requireOutput(
         outputs.get(`${region} ${stackName} ${outputName}`),
         `reads ${outputName} of ${stackName} in ${region}, which does not exist yet`,
       ),
@@ -90,7 +90,7 @@ export function createOutputs(): Outputs {
   };
 }
 
-function computed(value: TemplateValue, scope: Scope): Output {
+function tryEvaluate(value: TemplateValue, scope: Scope): Output {
   try {
     return { value: evaluate(value, scope) };
   } catch (missing) {
@@ -99,8 +99,8 @@ function computed(value: TemplateValue, scope: Scope): Output {
   }
 }
 
-function foundOutput(output: Output | undefined, unless: string): TemplateValue {
-  if (output === undefined) throw new RangeError(unless);
+function requireOutput(output: Output | undefined, missingMessage: string): TemplateValue {
+  if (output === undefined) throw new RangeError(missingMessage);
   if ('missing' in output) throw new NotMade(`depends on a resource that was not created: ${output.missing.message}`);
   return output.value;
 }

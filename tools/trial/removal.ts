@@ -1,6 +1,6 @@
 /** Deletes a stack's resources in reverse creation order, as CloudFormation does. */
 
-import { type AssembledStack, items, members, type Properties } from '../../operator/assembly.ts';
+import { type AssembledStack, asArray, asObject, type Properties } from '../../operator/assembly.ts';
 import type { Account } from './make.ts';
 import { resourcesInOrder } from './order.ts';
 import type { CreatedResource } from './resource-registry.ts';
@@ -57,7 +57,7 @@ export async function removeStack(stack: AssembledStack, account: Account): Prom
 }
 
 /** After an update, deletes the resources that the new template no longer declares. */
-export async function removeWhatIsGone({ name, template }: AssembledStack, account: Account): Promise<void> {
+export async function removeObsoleteResources({ name, template }: AssembledStack, account: Account): Promise<void> {
   const gone = account.registry.resources.filter(({ stack, id }) => stack.name === name && !(id in template.Resources));
   for (const resource of [...gone].reverse()) await removeResource(resource, account);
 }
@@ -69,7 +69,7 @@ export async function removeResource(resource: CreatedResource, { moto, registry
     const [service = '', operation = ''] = name.split(':');
     return moto.call({ service, region, operation, parameters });
   };
-  const replicas = items(resource.declared['ReplicaRegions']).map((one) => String(members(one)['Region']));
+  const replicas = asArray(resource.declared['ReplicaRegions']).map((one) => String(asObject(one)['Region']));
   if (replicas.length > 0) {
     // A secret with replicas cannot be deleted, so CloudFormation removes the replicas first.
     const copies = { SecretId: resource.physicalId, RemoveReplicaRegions: replicas };

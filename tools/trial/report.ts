@@ -1,7 +1,7 @@
 /** Formats the result of a trial deployment: resource counts, errors and differences per stack. */
 
 import type { AssembledStack } from '../../operator/assembly.ts';
-import type { Deployed, Fault } from './deploy.ts';
+import type { Deployed, ResourceFailure } from './deploy.ts';
 import type { Inspected } from './inspect.ts';
 import type { Coverage } from './resource-registry.ts';
 
@@ -13,7 +13,7 @@ export interface Trial extends Deployed {
 }
 
 /** Whether every resource was created as it is declared. */
-export function isSound({ faults, inspected }: Trial): boolean {
+export function trialPassed({ faults, inspected }: Trial): boolean {
   return faults.length === 0 && inspected.every(({ differences }) => differences.length === 0);
 }
 
@@ -27,9 +27,9 @@ export function reportLines(trial: Trial): readonly string[] {
       ...inspected.filter(({ resource }) => resource.stack.name === name).flatMap(differenceLines),
     ]),
     '',
-    `${countsOf(trial)}${isSound(trial) ? '; all as declared' : ''}`,
-    ...lackingLines(trial, 'modelled'),
-    ...lackingLines(trial, 'checked'),
+    `${countsOf(trial)}${trialPassed(trial) ? '; all as declared' : ''}`,
+    ...unsupportedTypeLines(trial, 'modelled'),
+    ...unsupportedTypeLines(trial, 'checked'),
   ];
 }
 
@@ -63,14 +63,14 @@ function countsOf({ inspected, faults }: Trial, stack?: string): string {
   return counted.length === 0 ? 'nothing' : counted.join(', ');
 }
 
-function faultLine({ id, type, message }: Fault): string {
+function faultLine({ id, type, message }: ResourceFailure): string {
   return `  FAILED   ${id} (${type}): ${message}`;
 }
 
 function differenceLines({ resource, differences }: Inspected): readonly string[] {
   return differences.map(({ path, declared, actual }) => {
     const where = path === '' ? '' : `.${path}`;
-    return `  DIFFERS  ${resource.id}${where} (${resource.resource.Type}): declared ${shown(declared)}, actual ${shown(actual)}`;
+    return `  DIFFERS  ${resource.id}${where} (${resource.resource.Type}): declared ${formatValue(declared)}, actual ${formatValue(actual)}`;
   });
 }
 
@@ -78,13 +78,13 @@ function differenceLines({ resource, differences }: Inspected): readonly string[
  * Lists the types that moto lacks, so that they are not mistaken for fully tested. A service model validates only the
  * shape of a call.
  */
-function lackingLines({ registry }: Trial, coverage: Coverage): readonly string[] {
+function unsupportedTypeLines({ registry }: Trial, coverage: Coverage): readonly string[] {
   const own = registry.resources.filter((one) => one.coverage === coverage);
   const types = [...Map.groupBy(own, ({ resource }) => resource.Type)].map(([type, { length }]) => `${length} ${type}`);
   return types.length === 0 ? [] : [`${coverage}, since moto lacks them: ${types.join(', ')}`];
 }
 
-function shown(value: unknown): string {
+function formatValue(value: unknown): string {
   const text = JSON.stringify(value) ?? 'nothing';
   return text.length > VALUE_CHARACTERS_MAX ? `${text.slice(0, VALUE_CHARACTERS_MAX)}...` : text;
 }

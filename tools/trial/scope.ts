@@ -4,12 +4,12 @@ import { randomUUID } from 'node:crypto';
 import type { AssembledStack, Properties, TemplateValue } from '../../operator/assembly.ts';
 import type { Moto } from '../moto/moto.ts';
 import type { Scope } from './evaluate.ts';
-import type { Ask } from './handlers/resource-handler.ts';
+import type { ReadCall } from './handlers/resource-handler.ts';
 import { NotMade, type Outputs } from './outputs.ts';
 import type { ResourceRegistry } from './resource-registry.ts';
 import { cachedReader } from './site.ts';
 
-interface World {
+interface ScopeDeps {
   readonly moto: Moto;
   readonly registry: ResourceRegistry;
   readonly outputs: Outputs;
@@ -17,7 +17,7 @@ interface World {
   readonly stackIds: Map<string, string>;
 }
 
-export async function scopeOf(stack: AssembledStack, { moto, registry, outputs, stackIds }: World): Promise<Scope> {
+export async function scopeOf(stack: AssembledStack, { moto, registry, outputs, stackIds }: ScopeDeps): Promise<Scope> {
   const { template, account, region, name } = stack;
   const stackId = stackIds.get(name) ?? `arn:aws:cloudformation:${region}:${account}:stack/${name}/${randomUUID()}`;
   stackIds.set(name, stackId);
@@ -62,13 +62,13 @@ export async function scopeOf(stack: AssembledStack, { moto, registry, outputs, 
  * Resolves each parameter to its default, since no overrides are passed. SSM-typed parameters are read from Parameter
  * Store.
  */
-async function parametersOf({ template }: AssembledStack, ask: Ask): Promise<Properties> {
+async function parametersOf({ template }: AssembledStack, query: ReadCall): Promise<Properties> {
   const values: Record<string, TemplateValue> = {};
   for (const [name, { Type: type, Default: value }] of Object.entries(template.Parameters ?? {})) {
     if (value === undefined) throw new RangeError(`parameter ${name}: has no default`);
     const stored = type.startsWith('AWS::SSM::Parameter::Value');
-    const answer = stored ? await ask('ssm:GetParameters', { Names: [value] }) : {};
-    const [found] = (answer['Parameters'] ?? []) as readonly Properties[];
+    const response = stored ? await query('ssm:GetParameters', { Names: [value] }) : {};
+    const [found] = (response['Parameters'] ?? []) as readonly Properties[];
     if (stored && found === undefined) throw new RangeError(`parameter ${name}: ${value} is not in Systems Manager`);
     values[name] = found?.['Value'] ?? value;
   }

@@ -10,7 +10,7 @@ import { setTimeout as wait } from 'node:timers/promises';
  */
 const SCRIPT = `exec 3<&0 </dev/null; { read -r ended <&3 || kill -TERM "$$"; } & exec java "@$1" 3<&-`;
 /** Allows Cassandra to flush its memtables before it exits. */
-export const STOP_MS_MAX = 60_000;
+export const STOP_TIMEOUT_MS = 60_000;
 const POLL_EVERY_MS = 200;
 
 /** Cassandra cannot be started. The message explains the fix. */
@@ -39,21 +39,21 @@ export function startJava(argumentsFile: string, output: (stream: Readable) => v
  * Terminates a JVM left by a previous box and waits for it. Two processes on one folder would corrupt the data.
  * @throws RingRefused if the process does not exit.
  */
-export async function awaitEndOfEarlier(argumentsFile: string): Promise<void> {
-  const deadline = Date.now() + STOP_MS_MAX;
-  let asked = false;
+export async function stopLeftoverJvm(argumentsFile: string): Promise<void> {
+  const deadline = Date.now() + STOP_TIMEOUT_MS;
+  let signalled = false;
   for (;;) {
-    const [pid] = processesOn(argumentsFile);
+    const [pid] = findJvmPids(argumentsFile);
     if (pid === undefined) return;
     if (Date.now() > deadline)
       throw new RingRefused(`Cassandra from a previous box is still running: stop process ${pid}`);
-    if (!asked) process.kill(pid, 'SIGTERM');
-    asked = true;
+    if (!signalled) process.kill(pid, 'SIGTERM');
+    signalled = true;
     await wait(POLL_EVERY_MS);
   }
 }
 
-function processesOn(argumentsFile: string): readonly number[] {
+function findJvmPids(argumentsFile: string): readonly number[] {
   let listed: string;
   try {
     listed = execFileSync('ps', ['-A', '-ww', '-o', 'pid=,args='], { encoding: 'utf8' });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { runNodeCommand } from '../../cassandra-node/commands/table.ts';
-import { removeUnbegunSegments } from '../../cassandra-node/configuration/commit-log.ts';
+import { removeEmptySegments } from '../../cassandra-node/configuration/commit-log.ts';
 import {
   HINT_WINDOW_MS,
   type RingNodeDescription,
@@ -14,18 +14,18 @@ import {
 import { writeConfiguration } from '../../cassandra-node/configuration/files.ts';
 import { JAVA_ARGUMENTS_FILE, renderNode } from '../../cassandra-node/configuration/render.ts';
 import { managementUrl } from '../../cassandra-node/management/client.ts';
-import { initializeRing, type StepProgress } from '../../operator/cluster/initialize-ring.ts';
-import type { RingHosts } from '../../operator/cluster/ring-hosts.ts';
-import type { RingPlan } from '../../operator/cluster/ring-plan.ts';
-import { openRingSession } from '../../operator/cluster/ring-session.ts';
+import { initializeCluster, type StepProgress } from '../../operator/cluster/initialize-ring.ts';
+import type { ClusterHosts } from '../../operator/cluster/ring-hosts.ts';
+import type { ClusterPlan } from '../../operator/cluster/ring-plan.ts';
+import { openCqlSession } from '../../operator/cluster/ring-session.ts';
 import { type Child, startChild } from '../../platform/child.ts';
 import type { Log } from '../../platform/log.ts';
 import { makePrivate } from '../data-folder.ts';
-import { awaitEndOfEarlier, STOP_MS_MAX, startJava } from './process.ts';
-import { openRingSecrets, type RingSecrets } from './secrets.ts';
+import { STOP_TIMEOUT_MS, startJava, stopLeftoverJvm } from './process.ts';
+import { type BoxCassandraSecrets, openCassandraSecrets } from './secrets.ts';
 
 /** Connection settings for the services. */
-export interface RingAccess {
+export interface CassandraConnection {
   /** Comma-separated addresses. */
   readonly contactPoints: string;
   readonly port: number;
@@ -34,26 +34,26 @@ export interface RingAccess {
   readonly roleSecrets: Readonly<Record<'DBWRITER' | 'WEBHEAD' | 'TOKENSERVER', string>>;
 }
 
-export interface RingPorts {
+export interface BoxCassandraPorts {
   readonly ringClients: number;
   readonly ringNodes: number;
   readonly ringManagement: number;
   readonly ringJmx: number;
 }
 
-interface BoxRing {
-  readonly access: RingAccess;
+interface BoxCassandra {
+  readonly access: CassandraConnection;
   readonly child: Child;
   /** Waits for Cassandra, then creates missing roles, keyspaces and tables. @throws Error that explains the fix */
   bringUp(): Promise<void>;
 }
 
-interface StartRingOptions {
+interface StartCassandraOptions {
   /** The folder for Cassandra's data, configuration and logs. */
   readonly folder: string;
   readonly secretsFolder: string;
   readonly jarsFolder: string;
-  readonly ports: RingPorts;
+  readonly ports: BoxCassandraPorts;
   readonly log: Log;
   /** Receives the JVM's output, which includes errors that do not reach Cassandra's log. */
   readonly output: (stream: Readable) => void;
@@ -70,27 +70,27 @@ const REGION = 'local';
 const RACK = 'local';
 
 /** Starts Cassandra, once no other process uses its folder. @throws RingRefused, DataFolderRefused */
-export async function startRing(options: StartRingOptions): Promise<BoxRing> {
+export async function startBoxCassandra(options: StartCassandraOptions): Promise<BoxCassandra> {
   const { folder, secretsFolder, ports, log, output, onHopeless } = options;
   const description = describe(options);
   const { configurationFolder } = description;
   const argumentsFile = join(configurationFolder, JAVA_ARGUMENTS_FILE);
   await makePrivate(folder);
   await mkdir(configurationFolder, { recursive: true });
-  await awaitEndOfEarlier(argumentsFile);
-  const secrets = await openRingSecrets(secretsFolder, ADDRESS);
+  await stopLeftoverJvm(argumentsFile);
+  const secrets = await openCassandraSecrets(secretsFolder, ADDRESS);
   await writeConfiguration(configurationFolder, renderNode(description, secrets.node, { now: Date.now() }));
   let hasServed = false;
   const child = startChild({
     name: 'cassandra',
     start: () => {
-      removeUnbegunSegments(description.dataFolder);
+      removeEmptySegments(description.dataFolder);
       return startJava(argumentsFile, output);
     },
     log,
     isHopeless: () => !hasServed,
     onHopeless,
-    stopMsMax: STOP_MS_MAX,
+    stopMsMax: STOP_TIMEOUT_MS,
   });
   return {
     access: {
@@ -118,7 +118,7 @@ export async function startRing(options: StartRingOptions): Promise<BoxRing> {
   };
 }
 
-function describe({ folder, jarsFolder, ports }: StartRingOptions): RingNodeDescription {
+function describe({ folder, jarsFolder, ports }: StartCassandraOptions): RingNodeDescription {
   return {
     name: NAME,
     address: ADDRESS,
@@ -144,15 +144,15 @@ function describe({ folder, jarsFolder, ports }: StartRingOptions): RingNodeDesc
 }
 
 interface BringUpOptions {
-  readonly ports: RingPorts;
-  readonly secrets: RingSecrets;
+  readonly ports: BoxCassandraPorts;
+  readonly secrets: BoxCassandraSecrets;
   readonly onServing: () => void;
   readonly onProgress: (progress: StepProgress) => void;
 }
 
 async function bringUp({ ports, secrets: { roles }, onServing, onProgress }: BringUpOptions): Promise<void> {
   const node = { name: NAME, url: managementUrl(ports.ringManagement) };
-  const hosts: RingHosts = {
+  const hosts: ClusterHosts = {
     raise: async () => undefined,
     machine: async () => ({ id: NAME, isCurrent: true }),
     renew: async () => {
@@ -167,19 +167,19 @@ async function bringUp({ ports, secrets: { roles }, onServing, onProgress }: Bri
     // Not applicable: the box manages the data folder itself, and the cluster has no other nodes.
     admit: async () => 'unknown',
     ask: async (_node, command, ...[parameters]) => {
-      const answer = await runNodeCommand(command, parameters, node);
-      if ('operationMode' in answer && answer.operationMode === 'NORMAL') onServing();
-      return answer;
+      const response = await runNodeCommand(command, parameters, node);
+      if ('operationMode' in response && response.operationMode === 'NORMAL') onServing();
+      return response;
     },
     close: async () => undefined,
   };
-  const plan: RingPlan = {
+  const plan: ClusterPlan = {
     name: 'box',
     dataCentres: [{ name: REGION, holds: 'everything', replicationFactor: 1 }],
     nodes: [{ name: NAME, dataCentre: REGION, rack: RACK, address: ADDRESS, cqlPort: ports.ringClients, seed: true }],
   };
   try {
-    await initializeRing({
+    await initializeCluster({
       plan,
       hosts,
       contact: { host: ADDRESS, port: ports.ringClients, certificateName: undefined },
@@ -191,9 +191,9 @@ async function bringUp({ ports, secrets: { roles }, onServing, onProgress }: Bri
       },
       atOnce: 1,
       runner: `box ${process.pid}`,
-      open: openRingSession,
+      open: openCqlSession,
       clock: { now: Date.now, sleep },
-      onProgress: onProgress,
+      onProgress,
     });
   } finally {
     await hosts.close();

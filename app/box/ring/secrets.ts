@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import type { NodeSecret } from '../../cassandra-node/configuration/node-secret.ts';
 import { RING_ROLES, type RingLogin, type RingRole, ringLoginSchema } from '../../operator/cluster/logins.ts';
-import { certifiedKeySchema, createAuthority, createNodeCertificate } from '../../operator/keys/ring-certificates.ts';
+import { certifiedKeySchema, createCa, createNodeCertificate } from '../../operator/keys/ring-certificates.ts';
 import { readJsonSecret } from '../../platform/secrets.ts';
 import { readOrCreateSecret } from '../folder-secrets.ts';
 
@@ -16,20 +16,20 @@ interface RoleLogin {
   readonly reference: string;
 }
 
-export interface RingSecrets {
+export interface BoxCassandraSecrets {
   readonly roles: Readonly<Record<RingRole, RoleLogin>>;
   readonly node: NodeSecret;
 }
 
 /** Creates any missing secrets. Node certificates are reissued on every start so that they do not expire. */
-export async function openRingSecrets(folder: string, address: string): Promise<RingSecrets> {
+export async function openCassandraSecrets(folder: string, address: string): Promise<BoxCassandraSecrets> {
   const now = Date.now();
-  const authority = async (name: 'nodes' | 'clients') => {
+  const openCa = async (name: 'nodes' | 'clients') => {
     const path = join(folder, `ring-authority-${name}.json`);
-    const reference = await readOrCreateSecret(path, () => createAuthority(`picl-idp box ring ${name}`, now));
+    const reference = await readOrCreateSecret(path, () => createCa(`picl-idp box ring ${name}`, now));
     return readJsonSecret(reference, certifiedKeySchema);
   };
-  const [nodes, clients] = await Promise.all([authority('nodes'), authority('clients')]);
+  const [nodes, clients] = await Promise.all([openCa('nodes'), openCa('clients')]);
   const role = async (name: RingRole) => {
     const reference = await readOrCreateSecret(join(folder, `ring-role-${name}.json`), () => ({
       username: name,

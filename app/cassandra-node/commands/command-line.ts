@@ -6,12 +6,12 @@ import { readRingNodeConfig } from '../config.ts';
 import { managementUrl } from '../management/client.ts';
 import { NODE_COMMANDS, type NodeCommandName, runNodeCommand } from './table.ts';
 
-interface CommandParts {
+interface CommandDeps {
   readonly environment: Environment;
   readonly print: (text: string) => void;
 }
 
-export function tableCommands({ environment, print }: CommandParts): readonly Command[] {
+export function createNodeCommands({ environment, print }: CommandDeps): readonly Command[] {
   return (Object.keys(NODE_COMMANDS) as NodeCommandName[]).map((name) =>
     new Command(name)
       .description(NODE_COMMANDS[name].description)

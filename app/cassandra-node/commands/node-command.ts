@@ -16,7 +16,7 @@ export interface RunningNode {
   readonly config?: RingNodeConfig;
 }
 
-export interface NodeParts extends RunningNode {
+export interface NodeContext extends RunningNode {
   readonly management: ManagementClient;
 }
 
@@ -31,9 +31,9 @@ export interface NodeCommand<Parameters, Answer> {
   /** Schema of the result. It allows unknown fields, which a node of another release may return. */
   readonly answer: z.ZodType<Answer>;
   /** Timeout of each JMX request. @default 2,000 */
-  readonly questionMsMax?: number;
+  readonly jmxTimeoutMs?: number;
   /** @throws ManagementError if Cassandra does not respond. */
-  run(parts: NodeParts, parameters: Parameters): Promise<Answer>;
+  run(deps: NodeContext, parameters: Parameters): Promise<Answer>;
 }
 
 export const NO_PARAMETERS = z.strictObject({});

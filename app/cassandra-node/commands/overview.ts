@@ -7,14 +7,14 @@ import * as z from 'zod';
 import type { Difference } from '../configuration/differences.ts';
 import { waitsForRestart } from '../configuration/own-configuration.ts';
 import { readCertificateDays } from '../health/certificates.ts';
-import { find, reason } from '../health/checks.ts';
-import { readHintsNotKept } from '../health/others.ts';
+import { reason, tryRead } from '../health/checks.ts';
+import { readDroppedHints } from '../health/others.ts';
 import { nodeStatus, readStatus } from '../health/status.ts';
 import { hintBytes, readUsage } from '../health/volume.ts';
-import { type ManagementClient, reads } from '../management/client.ts';
+import { jmxRead, type ManagementClient } from '../management/client.ts';
 import { javaStart } from '../repair/questions.ts';
-import { readRecords, readRepairFigures, repairFigures } from '../repair/records.ts';
-import { foldersOf, NO_PARAMETERS, type NodeParts, nodeCommand } from './node-command.ts';
+import { readRecords, readRepairMetrics, repairMetrics } from '../repair/records.ts';
+import { foldersOf, NO_PARAMETERS, type NodeContext, nodeCommand } from './node-command.ts';
 
 /** Maximum number of pending settings to report. */
 const SETTINGS_MAX = 20;
@@ -38,7 +38,7 @@ const nodeOverview = z
     /** Full days until the first of the node's certificates expires. */
     certificateDays: z.number().nullable(),
     /** When the node last repaired its primary ranges. */
-    repairs: repairFigures.nullable(),
+    repairs: repairMetrics.nullable(),
     /** Changed settings that need a restart, for example `cassandra.yaml: num_tokens`. */
     waitsForRestart: z.array(z.string()).readonly().nullable(),
     unknown: z.record(z.string(), z.string()).readonly(),
@@ -53,20 +53,20 @@ export const overview = nodeCommand({
   run: readOverview,
 });
 
-const hints = reads('org.apache.cassandra.hints:type=HintsService', {
+const hints = jmxRead('org.apache.cassandra.hints:type=HintsService', {
   PendingHints: z.array(z.object({ host_id: z.string(), total_files: z.coerce.number() })),
 });
 
-async function readOverview(parts: NodeParts): Promise<NodeOverview> {
-  const { management, name, config } = parts;
+async function readOverview(deps: NodeContext): Promise<NodeOverview> {
+  const { management, name, config } = deps;
   const unknown: Record<string, string> = {};
-  const known = async <Value>(member: keyof NodeOverview, look: () => Promise<Value>): Promise<Value | null> => {
-    const found = await find(look);
+  const readOrNull = async <Value>(field: keyof NodeOverview, read: () => Promise<Value>): Promise<Value | null> => {
+    const found = await tryRead(read);
     if ('value' in found) return found.value;
-    unknown[member] = reason(found.error);
+    unknown[field] = reason(found.error);
     return null;
   };
-  const below = (what: 'data' | 'configuration') => foldersOf(parts)[what];
+  const directory = (what: 'data' | 'configuration') => foldersOf(deps)[what];
   const [
     status,
     startedAt,
@@ -79,17 +79,17 @@ async function readOverview(parts: NodeParts): Promise<NodeOverview> {
     repairs,
     waiting,
   ] = await Promise.all([
-    known('status', () => readStatus(management, name)),
-    known('startedAt', async () => (await management.ask(javaStart))[0].StartTime),
-    known('hintFiles', () => readHintFiles(management)),
-    known('storedHintBytes', async () => hintBytes(join(below('data'), 'hints'))),
-    known('hintsNotKept', () => readHintsNotKept(management)),
-    known('hintsMadeUp', async () => (await readRecords(below('data')))?.hintsMadeUp ?? {}),
-    known('volumeUsedPercent', async () => (await readUsage(below('data'))).usedPercent),
-    known('certificateDays', async () => readCertificateDays(below('configuration'), Date.now())),
-    known('repairs', async () => readRepairFigures(below('data'), Date.now())),
+    readOrNull('status', () => readStatus(management, name)),
+    readOrNull('startedAt', async () => (await management.ask(javaStart))[0].StartTime),
+    readOrNull('hintFiles', () => readHintFiles(management)),
+    readOrNull('storedHintBytes', async () => hintBytes(join(directory('data'), 'hints'))),
+    readOrNull('hintsNotKept', () => readDroppedHints(management)),
+    readOrNull('hintsMadeUp', async () => (await readRecords(directory('data')))?.hintsMadeUp ?? {}),
+    readOrNull('volumeUsedPercent', async () => (await readUsage(directory('data'))).usedPercent),
+    readOrNull('certificateDays', async () => readCertificateDays(directory('configuration'), Date.now())),
+    readOrNull('repairs', async () => readRepairMetrics(directory('data'), Date.now())),
     // Test nodes get a fresh configuration at every start.
-    known('waitsForRestart', async () => (config === undefined ? [] : settingsOf(await waitsForRestart(config)))),
+    readOrNull('waitsForRestart', async () => (config === undefined ? [] : settingsOf(await waitsForRestart(config)))),
   ]);
   return {
     ...{ status, startedAt, hintFiles, storedHintBytes, hintsNotKept, volumeUsedPercent, certificateDays },

@@ -3,18 +3,18 @@
 import { join } from 'node:path';
 import * as z from 'zod';
 import { readOrigin } from '../../machine/origin.ts';
-import { readIfThere, writeConfiguration } from '../configuration/files.ts';
-import { forgetJoinMode, isRestore, readJoinMode } from '../configuration/joining.ts';
+import { readFileIfExists, writeConfiguration } from '../configuration/files.ts';
+import { clearJoinMode, isRestore, readJoinMode } from '../configuration/joining.ts';
 import { awaitsRestore } from '../configuration/restored.ts';
 import { RELOAD_MS_MAX, reloadCertificates } from '../configuration/running.ts';
-import { endSeclusion } from '../configuration/seclusion.ts';
+import { endIsolation } from '../configuration/seclusion.ts';
 import { isMounted, lastMemberAt } from '../configuration/volume.ts';
-import { reads } from '../management/client.ts';
+import { jmxRead } from '../management/client.ts';
 import { foldersOf, NO_PARAMETERS, nodeCommand } from './node-command.ts';
 
 const RESTORED_FILE = 'ring-restored';
 
-const started = reads('org.apache.cassandra.db:type=StorageService', { Initialized: z.boolean() });
+const started = jmxRead('org.apache.cassandra.db:type=StorageService', { Initialized: z.boolean() });
 
 export const RESTORE_COMMANDS = {
   'restore-look': nodeCommand({
@@ -38,7 +38,7 @@ export const RESTORE_COMMANDS = {
         backup: (await readOrigin(data))?.snapshotId ?? null,
         stage: await stageOf(data),
         memberAt: await lastMemberAt(data),
-        ringRestoredAt: Number((await readIfThere(join(data, RESTORED_FILE))) ?? 0),
+        ringRestoredAt: Number((await readFileIfExists(join(data, RESTORED_FILE))) ?? 0),
       };
     },
   }),
@@ -46,11 +46,11 @@ export const RESTORE_COMMANDS = {
     description: 'Lets a restored node trust its peers again, once Cassandra has initialized without joining.',
     parameters: NO_PARAMETERS,
     answer: z.object({ state: z.enum(['starting', 'done']) }),
-    questionMsMax: RELOAD_MS_MAX,
+    jmxTimeoutMs: RELOAD_MS_MAX,
     run: async (node) => {
       const [{ Initialized }] = await node.management.ask(started);
       if (!Initialized) return { state: 'starting' as const };
-      await endSeclusion(foldersOf(node).configuration, () => reloadCertificates(node.management));
+      await endIsolation(foldersOf(node).configuration, () => reloadCertificates(node.management));
       return { state: 'done' as const };
     },
   }),
@@ -61,7 +61,7 @@ export const RESTORE_COMMANDS = {
     run: async (node) => {
       const { data } = foldersOf(node);
       await writeConfiguration(data, [{ name: RESTORED_FILE, text: String(Date.now()) }]);
-      await forgetJoinMode(data);
+      await clearJoinMode(data);
       return {};
     },
   }),

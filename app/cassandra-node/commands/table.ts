@@ -33,7 +33,7 @@ export const NODE_COMMANDS = {
 export type NodeCommandName = keyof typeof NODE_COMMANDS;
 type Table = typeof NODE_COMMANDS;
 export type NodeParameters<Name extends NodeCommandName> = z.infer<Table[Name]['parameters']>;
-export type NodeAnswer<Name extends NodeCommandName> = z.infer<Table[Name]['answer']>;
+export type NodeResult<Name extends NodeCommandName> = z.infer<Table[Name]['answer']>;
 
 /** A command's parameters are invalid. The message lists every error. */
 export class ParametersRefused extends Error {
@@ -47,8 +47,8 @@ export class ParametersRefused extends Error {
 export function readParameters<Name extends NodeCommandName>(name: Name, value: unknown = {}): NodeParameters<Name> {
   const read = NODE_COMMANDS[name].parameters.safeParse(value);
   if (read.success) return read.data as NodeParameters<Name>;
-  const faults = read.error.issues.map(({ path, message }) => `${path.join('.') || '(root)'}: ${message}`);
-  throw new ParametersRefused(`parameters of ${name}: ${faults.join('; ')}`);
+  const errors = read.error.issues.map(({ path, message }) => `${path.join('.') || '(root)'}: ${message}`);
+  throw new ParametersRefused(`parameters of ${name}: ${errors.join('; ')}`);
 }
 
 /**
@@ -60,10 +60,10 @@ export async function runNodeCommand<Name extends NodeCommandName>(
   command: Name,
   parameters: unknown,
   { url, ...node }: RunningNode & { readonly url: string },
-): Promise<NodeAnswer<Name>> {
-  const { questionMsMax: timeoutMs, run } = NODE_COMMANDS[command] as NodeCommand<
+): Promise<NodeResult<Name>> {
+  const { jmxTimeoutMs: timeoutMs, run } = NODE_COMMANDS[command] as NodeCommand<
     NodeParameters<Name>,
-    NodeAnswer<Name>
+    NodeResult<Name>
   >;
   const read = readParameters(command, parameters);
   const management = createManagementClient({ url, ...(timeoutMs === undefined ? {} : { timeoutMs }) });

@@ -17,20 +17,20 @@ import { hasRows, markSeen, openVolume, type VolumeConfig } from './volume.ts';
  * - `joining`: an earlier call set the join mode, and the node has not joined yet.
  * - `has-rows`: the volume has data, so the node needs no admission. Nothing was changed.
  */
-export const admissionAnswer = z.object({ state: z.enum(['empty', 'restored', 'admitted', 'joining', 'has-rows']) });
-export type Admission = z.infer<typeof admissionAnswer>['state'];
+export const admissionResult = z.object({ state: z.enum(['empty', 'restored', 'admitted', 'joining', 'has-rows']) });
+export type Admission = z.infer<typeof admissionResult>['state'];
 
 const run = promisify(execFile);
 /** Uses `restart` because systemd ignores `start` while the unit is waiting for an automatic restart. */
 const START_CASSANDRA = ['restart', '--no-block', 'picl-idp-cassandra.service'];
 const START_MS_MAX = 10_000;
 
-interface CommandParts {
+interface CommandDeps {
   readonly environment: Environment;
   readonly print: (text: string) => void;
 }
 
-export function admitCommand({ environment, print }: CommandParts): Command {
+export function admitCommand({ environment, print }: CommandDeps): Command {
   return new Command('admit')
     .description('Allows this node to start on an empty or restored volume, and sets its join mode. Prints JSON.')
     .addArgument(
@@ -43,7 +43,7 @@ export function admitCommand({ environment, print }: CommandParts): Command {
     });
 }
 
-interface AdmitParts {
+interface AdmitOptions {
   /** If undefined, only reports the state. */
   readonly mode: JoinMode | undefined;
   /** Starts Cassandra immediately. Otherwise systemd would retry the refused start after 30 seconds. */
@@ -51,7 +51,7 @@ interface AdmitParts {
 }
 
 /** @throws StartRefused while the node's volume is not mounted. */
-export async function admitNode(config: VolumeConfig, { mode, startCassandra }: AdmitParts): Promise<Admission> {
+export async function admitNode(config: VolumeConfig, { mode, startCassandra }: AdmitOptions): Promise<Admission> {
   const folder = await openVolume(config);
   if (await awaitsRestore(folder)) {
     if (!isRestore(mode)) return 'restored';
@@ -61,10 +61,10 @@ export async function admitNode(config: VolumeConfig, { mode, startCassandra }: 
     await startCassandra();
     return 'admitted';
   }
-  const said = await readJoinMode(folder);
-  if (said !== undefined && (mode === undefined || mode === said)) return 'joining';
+  const storedMode = await readJoinMode(folder);
+  if (storedMode !== undefined && (mode === undefined || mode === storedMode)) return 'joining';
   // Data that was already streamed stays valid, so keep the join mode that it was streamed under.
-  if (await hasRows(folder)) return said === undefined ? 'has-rows' : 'joining';
+  if (await hasRows(folder)) return storedMode === undefined ? 'has-rows' : 'joining';
   if (mode === undefined || isRestore(mode)) return 'empty';
   await writeJoinMode(folder, mode);
   await startCassandra();

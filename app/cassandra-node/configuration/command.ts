@@ -7,7 +7,7 @@ import { Command } from 'commander';
 import type { Log } from '../../platform/log.ts';
 import { type RingNodeConfig, readRingNodeConfig } from '../config.ts';
 import { createManagementClient, type ManagementClient, ManagementError, managementUrl } from '../management/client.ts';
-import { removeUnbegunSegments } from './commit-log.ts';
+import { removeEmptySegments } from './commit-log.ts';
 import { HINT_WINDOW_MS } from './description.ts';
 import { type Difference, fileDifferences } from './differences.ts';
 import { writeConfiguration } from './files.ts';
@@ -15,21 +15,21 @@ import { readJoinMode } from './joining.ts';
 import {
   filesOnDisk,
   readStartedWith,
+  renderExpectedFiles,
   STARTED_WITH_FILE,
   startedWithText,
   waitsForRestart,
-  wantedFiles,
 } from './own-configuration.ts';
 import type { RenderedFile } from './render.ts';
 import { RELOAD_MS_MAX, reloadCertificates, runningDifferences, setRunning } from './running.ts';
-import { isSecluded, secludedIfRestored } from './seclusion.ts';
-import { takeVolume } from './volume.ts';
+import { isIsolated, isolateIfRestored } from './seclusion.ts';
+import { validateVolume } from './volume.ts';
 
 const HOUR_MS = 3_600_000;
 /** Exit code when there are differences, as in `diff`. */
 const EXIT_DIFFERENT = 1;
 
-interface CommandParts {
+interface CommandDeps {
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly log: Log;
   readonly now: () => number;
@@ -47,7 +47,7 @@ interface Findings {
   readonly cassandra: 'asked' | 'silent';
 }
 
-export function configurationCommand(parts: CommandParts): Command {
+export function configurationCommand(deps: CommandDeps): Command {
   const command = new Command('configuration').description(
     "Manages Cassandra's configuration files, which are generated from this node's settings.",
   );
@@ -56,14 +56,14 @@ export function configurationCommand(parts: CommandParts): Command {
     .description('Writes the configuration before Cassandra starts. Fails if starting would be unsafe.')
     .option('--claim-volume', 'confirm that the data on a volume without an identity file belongs to this node', false)
     .option('--though-away', 'start even if the node was down for so long that deleted data may reappear', false)
-    .action((options: RenderOptions) => render(parts, options));
+    .action((options: RenderOptions) => render(deps, options));
   command
     .command('show')
     .description('Lists configuration drift. Exits with 0 if there is none, otherwise with 1.')
     .option('--json', 'print JSON', false)
     .action(async ({ json }: { json: boolean }) => {
-      const { findings } = await inspect(parts);
-      parts.print(json ? JSON.stringify(findings, null, 2) : describeFindings(findings));
+      const { findings } = await inspect(deps);
+      deps.print(json ? JSON.stringify(findings, null, 2) : describeFindings(findings));
       const different = findings.differences.length + findings.waitsForRestart.length > 0;
       if (different) process.exitCode = EXIT_DIFFERENT;
     });
@@ -72,7 +72,7 @@ export function configurationCommand(parts: CommandParts): Command {
     .description(
       'Rewrites drifted files, applies runtime settings to Cassandra, and lists the settings that need a restart.',
     )
-    .action(() => correct(parts));
+    .action(() => correct(deps));
   return command;
 }
 
@@ -81,17 +81,18 @@ interface RenderOptions {
   readonly thoughAway: boolean;
 }
 
-async function render({ environment, log, now }: CommandParts, options: RenderOptions): Promise<void> {
+async function render({ environment, log, now }: CommandDeps, options: RenderOptions): Promise<void> {
   const config = readRingNodeConfig(environment);
   const joins = await readJoinMode(config.RING_NODE_DATA_FOLDER);
-  const files = await wantedFiles(config, { now: now(), joins });
-  const awayMs = await takeVolume(config, { ...options, now: now() });
+  const files = await renderExpectedFiles(config, { now: now(), joins });
+  const awayMs = await validateVolume(config, { ...options, now: now() });
   if (awayMs > HINT_WINDOW_MS)
     log.warn({ awayHours: Math.round(awayMs / HOUR_MS) }, 'down for longer than the hint window: repair this node');
-  const unbegun = removeUnbegunSegments(config.RING_NODE_DATA_FOLDER);
-  if (unbegun.length > 0) log.warn({ files: unbegun }, 'removed empty commit log segments left by a full disk');
+  const emptySegments = removeEmptySegments(config.RING_NODE_DATA_FOLDER);
+  if (emptySegments.length > 0)
+    log.warn({ files: emptySegments }, 'removed empty commit log segments left by a full disk');
   const startedWith = { name: STARTED_WITH_FILE, text: startedWithText(files, { now: now(), joins }) };
-  const written = secludedIfRestored(files, joins);
+  const written = isolateIfRestored(files, joins);
   await writeConfiguration(config.RING_NODE_CONFIGURATION_FOLDER, [...written, startedWith]);
   log.info({ files: files.map(({ name }) => name) }, 'configuration written');
 }
@@ -102,17 +103,17 @@ interface Inspection {
   readonly findings: Findings;
 }
 
-async function inspect(parts: CommandParts): Promise<Inspection> {
-  const config = readRingNodeConfig(parts.environment);
+async function inspect(deps: CommandDeps): Promise<Inspection> {
+  const config = readRingNodeConfig(deps.environment);
   const folder = config.RING_NODE_CONFIGURATION_FOLDER;
   const startedWith = await readStartedWith(folder);
-  const files = await wantedFiles(config, { now: parts.now(), joins: startedWith?.joins });
-  const wanted = (await isSecluded(folder)) ? secludedIfRestored(files, startedWith?.joins) : files;
+  const files = await renderExpectedFiles(config, { now: deps.now(), joins: startedWith?.joins });
+  const wanted = (await isIsolated(folder)) ? isolateIfRestored(files, startedWith?.joins) : files;
   const onDisk = await filesOnDisk(
     folder,
     wanted.map(({ name }) => name),
   );
-  const running = await askRunning(config, yamlOf(wanted));
+  const running = await readRuntimeDrift(config, yamlOf(wanted));
   return {
     config,
     wanted,
@@ -124,9 +125,9 @@ async function inspect(parts: CommandParts): Promise<Inspection> {
   };
 }
 
-async function correct(parts: CommandParts): Promise<void> {
-  const { config, wanted, findings } = await inspect(parts);
-  const { log } = parts;
+async function correct(deps: CommandDeps): Promise<void> {
+  const { config, wanted, findings } = await inspect(deps);
+  const { log } = deps;
   // Log first, so that the old values are on record if the correction fails partway.
   for (const difference of findings.differences) log.info({ ...difference }, 'correcting configuration drift');
   for (const difference of findings.waitsForRestart) log.warn({ ...difference }, 'a setting needs a restart');
@@ -143,7 +144,7 @@ async function correct(parts: CommandParts): Promise<void> {
 }
 
 /** @returns undefined if Cassandra does not respond, or is still registering its MBeans during startup. */
-async function askRunning(config: RingNodeConfig, yaml: string): Promise<readonly Difference[] | undefined> {
+async function readRuntimeDrift(config: RingNodeConfig, yaml: string): Promise<readonly Difference[] | undefined> {
   try {
     const running = await withManagement(config, (management) => runningDifferences(management, yaml));
     return running.map(({ difference }) => difference);

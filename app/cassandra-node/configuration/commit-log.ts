@@ -13,11 +13,11 @@ const CHUNK_BYTES = 2 ** 20;
  * @param dataFolder the node's data directory, which may be empty.
  * @returns the names of the deleted files.
  */
-export function removeUnbegunSegments(dataFolder: string): readonly string[] {
+export function removeEmptySegments(dataFolder: string): readonly string[] {
   const folder = join(dataFolder, 'commitlog');
-  const unbegun = filesIn(folder).filter((name) => SEGMENT.test(name) && isAllZeros(join(folder, name)));
-  for (const name of unbegun) rmSync(join(folder, name));
-  return unbegun;
+  const empty = filesIn(folder).filter((name) => SEGMENT.test(name) && isAllZeros(join(folder, name)));
+  for (const name of empty) rmSync(join(folder, name));
+  return empty;
 }
 
 function filesIn(folder: string): readonly string[] {

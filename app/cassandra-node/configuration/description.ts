@@ -60,7 +60,7 @@ export const SMALL_SIZING: RingNodeSizing = {
   quickStart: true,
 };
 
-interface MachineSize {
+interface InstanceSize {
   readonly memoryMiB: number;
   readonly processors: number;
 }
@@ -75,7 +75,7 @@ const LOOPBACK = '127.0.0.1';
 /** Left for logback to expand, because systemd sets the variable for Cassandra but not for `configuration correct`. */
 const LOGS_FOLDER = `\${LOGS_DIRECTORY}`;
 
-interface DescribeOptions extends MachineSize {
+interface DescribeOptions extends InstanceSize {
   readonly joins?: JoinMode | undefined;
 }
 
@@ -128,6 +128,6 @@ function tokensOf(config: RingNodeConfig, joins: JoinMode | undefined): RingNode
   const replicationFactor = config.RING_NODE_REPLICATION_FACTOR;
   // Fixed seed tokens are only for a cluster's initial nodes. A node added later allocates tokens to even out the load.
   if (joins === 'bootstrap') return { count: TOKENS, replicationFactor };
-  const place = config.RING_NODE_SEEDS.indexOf(config.RING_NODE_ADDRESS);
-  return place < 0 ? { count: TOKENS, replicationFactor } : { given: seedTokens(place, replicationFactor) };
+  const seedIndex = config.RING_NODE_SEEDS.indexOf(config.RING_NODE_ADDRESS);
+  return seedIndex < 0 ? { count: TOKENS, replicationFactor } : { given: seedTokens(seedIndex, replicationFactor) };
 }

@@ -31,7 +31,7 @@ export function fileDifferences(found: FileTexts, wanted: readonly RenderedFile[
 function readerOf({ name, secret }: RenderedFile): (text: string) => ReadonlyMap<string, string> {
   if (secret) return pemSettings;
   if (name.endsWith('.yaml')) return yamlSettings;
-  return name.endsWith('.xml') ? whole : lineSettings;
+  return name.endsWith('.xml') ? summarizeFile : lineSettings;
 }
 
 function differencesOf(file: RenderedFile, found: string | undefined): readonly Difference[] {
@@ -79,7 +79,7 @@ function pemSettings(text: string): ReadonlyMap<string, string> {
   );
 }
 
-function whole(text: string): ReadonlyMap<string, string> {
+function summarizeFile(text: string): ReadonlyMap<string, string> {
   return new Map(text === '' ? [] : [['the file', `${text.split('\n').length} lines`]]);
 }
 

@@ -16,12 +16,12 @@ export async function writeConfiguration(
   files: readonly Pick<RenderedFile, 'name' | 'text'>[],
 ): Promise<void> {
   const { uid, gid } = await stat(folder);
-  for (const { name, text } of files) await writeWhole(join(folder, name), text, { uid, gid });
+  for (const { name, text } of files) await writeAtomically(join(folder, name), text, { uid, gid });
   const opened = await open(folder, 'r');
   await opened.sync().finally(() => opened.close());
 }
 
-async function writeWhole(path: string, text: string, { uid, gid }: { uid: number; gid: number }): Promise<void> {
+async function writeAtomically(path: string, text: string, { uid, gid }: { uid: number; gid: number }): Promise<void> {
   const temporary = `${path}.${randomBytes(6).toString('hex')}.new`;
   try {
     const file = await open(temporary, 'wx', MODE);
@@ -42,7 +42,7 @@ async function writeWhole(path: string, text: string, { uid, gid }: { uid: numbe
 }
 
 /** Reads a text file. @returns undefined if it does not exist. */
-export async function readIfThere(path: string): Promise<string | undefined> {
+export async function readFileIfExists(path: string): Promise<string | undefined> {
   try {
     return await readFile(path, 'utf8');
   } catch (error) {

@@ -103,12 +103,12 @@ export function javaArguments(description: RingNodeDescription): string {
 }
 
 /** Replays the commit log except `system_auth.role_permissions` and traces. Cassandra supports only an allowlist. */
-const REPLAYED_WITHOUT_RIGHTS = [
+const REPLAY_WITHOUT_PERMISSIONS = [
   ...['picl', 'picl_claims', 'system', 'system_schema', 'system_distributed'],
   ...['roles', 'role_members', 'network_permissions'].map((table) => `system_auth.${table}`),
 ];
 
-const ASIDE = [
+const START_WITHOUT_JOINING = [
   // Peers do not query a node that has not joined, but as a coordinator it would count its own stale data toward a
   // quorum.
   '-Dcassandra.join_ring=false',
@@ -120,8 +120,8 @@ const ASIDE = [
 function joinArguments(joins: JoinMode | undefined, address: string): readonly string[] {
   // Cassandra ignores this option once the node has joined.
   if (joins === 'replace') return [`-Dcassandra.replace_address_first_boot=${address}`];
-  if (joins === 'restore-node') return ASIDE;
-  if (joins === 'restore-ring') return [`-Dcassandra.replayList=${REPLAYED_WITHOUT_RIGHTS.join(',')}`];
+  if (joins === 'restore-node') return START_WITHOUT_JOINING;
+  if (joins === 'restore-ring') return [`-Dcassandra.replayList=${REPLAY_WITHOUT_PERMISSIONS.join(',')}`];
   return [];
 }
 

@@ -5,7 +5,7 @@
 
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readIfThere, writeConfiguration } from './files.ts';
+import { readFileIfExists, writeConfiguration } from './files.ts';
 
 /**
  * - `new`: the cluster is new, so there is nothing to stream.
@@ -35,7 +35,7 @@ export function streamsFirst(mode: JoinMode | undefined): boolean {
  * start.
  */
 export async function readJoinMode(dataFolder: string): Promise<JoinMode | undefined> {
-  const text = (await readIfThere(join(dataFolder, JOIN_FILE)))?.trim();
+  const text = (await readFileIfExists(join(dataFolder, JOIN_FILE)))?.trim();
   return JOIN_MODES.find((mode) => mode === text);
 }
 
@@ -47,10 +47,10 @@ export async function writeJoinMode(dataFolder: string, mode: JoinMode): Promise
  * Clears the join mode after the node has joined, so that a seed starts as a seed again. Only `ring restore` clears
  * `restore-ring`.
  */
-export async function noteMember(dataFolder: string): Promise<void> {
-  if ((await readJoinMode(dataFolder)) !== 'restore-ring') await forgetJoinMode(dataFolder);
+export async function markJoined(dataFolder: string): Promise<void> {
+  if ((await readJoinMode(dataFolder)) !== 'restore-ring') await clearJoinMode(dataFolder);
 }
 
-export async function forgetJoinMode(dataFolder: string): Promise<void> {
+export async function clearJoinMode(dataFolder: string): Promise<void> {
   await rm(join(dataFolder, JOIN_FILE), { force: true });
 }

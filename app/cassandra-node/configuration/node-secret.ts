@@ -23,36 +23,36 @@ export class NodeSecretUnusable extends Error {
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
 /** Returns one message for each problem with the certificates. Messages contain no secrets. @param now in ms. */
-export function secretFaults(
+export function findSecretErrors(
   { internode, clients, nodesAuthorityPem, clientsAuthorityPem }: NodeSecret,
   { address, now }: { readonly address: string; readonly now: number },
 ): readonly string[] {
   return [
-    ...certificateFaults('internode', internode, { authorityPem: nodesAuthorityPem, address, now }),
-    ...certificateFaults('clients', clients, { authorityPem: clientsAuthorityPem, address, now }),
+    ...findCertificateErrors('internode', internode, { authorityPem: nodesAuthorityPem, address, now }),
+    ...findCertificateErrors('clients', clients, { authorityPem: clientsAuthorityPem, address, now }),
   ];
 }
 
-function certificateFaults(
+function findCertificateErrors(
   name: string,
   { certificatePem, privateKeyPem }: NodeSecret['internode'],
   { authorityPem, address, now }: { readonly authorityPem: string; readonly address: string; readonly now: number },
 ): string[] {
   const certificate = parseCertificate(certificatePem);
-  const authorities = certificatesOf(authorityPem);
+  const caCertificates = certificatesOf(authorityPem);
   const key = parseKey(privateKeyPem);
-  if (authorities.length === 0) return [`${name}: the CA is not a valid certificate`];
+  if (caCertificates.length === 0) return [`${name}: the CA is not a valid certificate`];
   if (certificate === undefined) return [`${name}: the certificate cannot be parsed`];
   if (key === undefined) return [`${name}: the key cannot be parsed: expected unencrypted PKCS#8`];
-  const faults: string[] = [];
-  if (!certificate.checkPrivateKey(key)) faults.push(`${name}: the key does not match the certificate`);
-  if (!authorities.some((one) => certificate.checkIssued(one) && certificate.verify(one.publicKey)))
-    faults.push(`${name}: the certificate is not signed by the CA`);
+  const errors: string[] = [];
+  if (!certificate.checkPrivateKey(key)) errors.push(`${name}: the key does not match the certificate`);
+  if (!caCertificates.some((one) => certificate.checkIssued(one) && certificate.verify(one.publicKey)))
+    errors.push(`${name}: the certificate is not signed by the CA`);
   if (certificate.checkIP(address) === undefined)
-    faults.push(`${name}: its certificate is for ${certificate.subjectAltName ?? 'no name'}, not for ${address}`);
+    errors.push(`${name}: its certificate is for ${certificate.subjectAltName ?? 'no name'}, not for ${address}`);
   if (now < Date.parse(certificate.validFrom) || now > Date.parse(certificate.validTo))
-    faults.push(`${name}: the certificate is only valid from ${certificate.validFrom} to ${certificate.validTo}`);
-  return faults;
+    errors.push(`${name}: the certificate is only valid from ${certificate.validFrom} to ${certificate.validTo}`);
+  return errors;
 }
 
 /** Parses the certificates in a PEM string, in order, and skips everything else. */

@@ -7,14 +7,14 @@ import { readJsonSecret } from '../../platform/secrets.ts';
 import type { RingNodeConfig } from '../config.ts';
 import { describeNode, type RingNodeDescription } from './description.ts';
 import { type Difference, type FileTexts, fileDifferences } from './differences.ts';
-import { readIfThere } from './files.ts';
+import { readFileIfExists } from './files.ts';
 import { JOIN_MODES, type JoinMode } from './joining.ts';
 import { nodeSecretSchema } from './node-secret.ts';
 import { type RenderedFile, renderNode, renderSettings } from './render.ts';
 
 /** Records the configuration that Cassandra last started with, to detect pending restarts. */
 export const STARTED_WITH_FILE = 'started-with.json';
-const BYTES_A_MIB = 1_048_576;
+const BYTES_PER_MIB = 1_048_576;
 
 const startedWithSchema = z.strictObject({
   at: z.string(),
@@ -32,17 +32,17 @@ interface WantedOptions {
 /**
  * Renders all expected files. @throws SecretUnavailable, NodeSecretUnusable; RangeError if the instance is too small.
  */
-export async function wantedFiles(
+export async function renderExpectedFiles(
   config: RingNodeConfig,
   { now, joins }: WantedOptions,
 ): Promise<readonly RenderedFile[]> {
   const secret = await readJsonSecret(config.RING_NODE_SECRET, nodeSecretSchema);
-  return renderNode(ownDescription(config, joins), secret, { now });
+  return renderNode(describeLocalNode(config, joins), secret, { now });
 }
 
 export async function filesOnDisk(folder: string, names: readonly string[]): Promise<FileTexts> {
   return Object.fromEntries(
-    await Promise.all(names.map(async (name) => [name, await readIfThere(join(folder, name))])),
+    await Promise.all(names.map(async (name) => [name, await readFileIfExists(join(folder, name))])),
   );
 }
 
@@ -59,7 +59,7 @@ export function startedWithText(files: readonly RenderedFile[], { now, joins }: 
 
 /** @returns undefined if the file is invalid, or missing because this program did not configure the last start. */
 export async function readStartedWith(folder: string): Promise<StartedWith | undefined> {
-  const text = await readIfThere(join(folder, STARTED_WITH_FILE));
+  const text = await readFileIfExists(join(folder, STARTED_WITH_FILE));
   if (text === undefined) return undefined;
   try {
     return startedWithSchema.parse(JSON.parse(text));
@@ -72,7 +72,7 @@ export async function readStartedWith(folder: string): Promise<StartedWith | und
 export async function waitsForRestart(config: RingNodeConfig): Promise<readonly Difference[]> {
   const startedWith = await readStartedWith(config.RING_NODE_CONFIGURATION_FOLDER);
   if (startedWith === undefined) return [];
-  return fileDifferences(startedWith.files, renderSettings(ownDescription(config, startedWith.joins))).filter(
+  return fileDifferences(startedWith.files, renderSettings(describeLocalNode(config, startedWith.joins))).filter(
     ({ applies }) => applies === 'restart',
   );
 }
@@ -80,7 +80,7 @@ export async function waitsForRestart(config: RingNodeConfig): Promise<readonly 
 /** Returns the names of drifted files, excluding certificates and keys. Cheap enough to run every minute. */
 export async function configurationDrift(config: RingNodeConfig): Promise<readonly string[]> {
   const startedWith = await readStartedWith(config.RING_NODE_CONFIGURATION_FOLDER);
-  const wanted = renderSettings(ownDescription(config, startedWith?.joins));
+  const wanted = renderSettings(describeLocalNode(config, startedWith?.joins));
   const found = await filesOnDisk(
     config.RING_NODE_CONFIGURATION_FOLDER,
     wanted.map(({ name }) => name),
@@ -88,9 +88,9 @@ export async function configurationDrift(config: RingNodeConfig): Promise<readon
   return [...new Set(fileDifferences(found, wanted).map(({ place }) => place))];
 }
 
-function ownDescription(config: RingNodeConfig, joins: JoinMode | undefined): RingNodeDescription {
+function describeLocalNode(config: RingNodeConfig, joins: JoinMode | undefined): RingNodeDescription {
   return describeNode(config, {
-    memoryMiB: Math.floor(totalmem() / BYTES_A_MIB),
+    memoryMiB: Math.floor(totalmem() / BYTES_PER_MIB),
     processors: availableParallelism(),
     joins,
   });

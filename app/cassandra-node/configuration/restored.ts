@@ -7,7 +7,7 @@ import { globSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { readOrigin } from '../../machine/origin.ts';
-import { readIfThere, writeConfiguration } from './files.ts';
+import { readFileIfExists, writeConfiguration } from './files.ts';
 import { type RestoreMode, writeJoinMode } from './joining.ts';
 
 /**
@@ -18,17 +18,17 @@ const ADMITTED_FILE = 'admitted-volume';
 /** Whether the volume was created from a snapshot and has not been admitted yet. */
 export async function awaitsRestore(dataFolder: string): Promise<boolean> {
   const origin = await readOrigin(dataFolder);
-  return origin !== undefined && origin.volumeId !== (await readIfThere(join(dataFolder, ADMITTED_FILE)));
+  return origin !== undefined && origin.volumeId !== (await readFileIfExists(join(dataFolder, ADMITTED_FILE)));
 }
 
 /** Allows the node to start on a restored volume. If this is interrupted, the volume stays unadmitted. */
 export async function admitRestored(dataFolder: string, mode: RestoreMode): Promise<void> {
   // The snapshot's hints were delivered long ago, or a repair will cover them.
-  const gone = ['hints/*'];
+  const toDelete = ['hints/*'];
   // The snapshot has sessions and passwords that were revoked later. Deleting the permissions locks services out from
   // the start.
-  if (mode === 'restore-ring') gone.push('data/system_auth/role_permissions-*');
-  for (const path of globSync(gone, { cwd: dataFolder })) await rm(join(dataFolder, path), { recursive: true });
+  if (mode === 'restore-ring') toDelete.push('data/system_auth/role_permissions-*');
+  for (const path of globSync(toDelete, { cwd: dataFolder })) await rm(join(dataFolder, path), { recursive: true });
   await writeJoinMode(dataFolder, mode);
   const text = (await readOrigin(dataFolder))?.volumeId ?? '';
   await writeConfiguration(dataFolder, [{ name: ADMITTED_FILE, text }]);

@@ -1,7 +1,7 @@
 /** Reads and writes, over JMX, the Cassandra settings that can change at runtime. */
 
 import * as z from 'zod';
-import { executes, type ManagementClient, reads, writes } from '../management/client.ts';
+import { jmxExec, jmxRead, jmxWrite, type ManagementClient } from '../management/client.ts';
 import type { Difference } from './differences.ts';
 import { yamlSettings } from './yaml.ts';
 
@@ -85,9 +85,9 @@ export async function runningDifferences(
   yaml: string,
 ): Promise<readonly RunningDifference[]> {
   const wanted = yamlSettings(yaml);
-  const answers = await management.ask(
+  const results = await management.ask(
     ...[SERVICE, PROXY, GUARDRAILS].map((bean) =>
-      reads(
+      jmxRead(
         bean,
         Object.fromEntries(
           LIVE_SETTINGS.filter((setting) => setting.bean === bean).map(({ attribute }) => [
@@ -98,7 +98,7 @@ export async function runningDifferences(
       ),
     ),
   );
-  const running = new Map(answers.flatMap((answer) => Object.entries(answer)));
+  const running = new Map(results.flatMap((answer) => Object.entries(answer)));
   return LIVE_SETTINGS.flatMap((setting) => {
     const text = wanted.get(setting.name);
     const before = running.get(setting.attribute);
@@ -115,7 +115,7 @@ export async function setRunning(
   management: ManagementClient,
   differences: readonly RunningDifference[],
 ): Promise<void> {
-  for (const { setting, value } of differences) await management.ask(writes(setting.bean, setting.attribute, value));
+  for (const { setting, value } of differences) await management.ask(jmxWrite(setting.bean, setting.attribute, value));
 }
 
 /** Cassandra validates new certificates before it uses them, which takes time. */
@@ -123,5 +123,5 @@ export const RELOAD_MS_MAX = 20_000;
 
 /** Makes Cassandra reload its certificates: new connections use the new ones. @throws ManagementError */
 export async function reloadCertificates(management: ManagementClient): Promise<void> {
-  await management.ask(executes(MESSAGING, { operation: 'reloadSslCertificates', parameters: [] }, z.unknown()));
+  await management.ask(jmxExec(MESSAGING, { operation: 'reloadSslCertificates', parameters: [] }, z.unknown()));
 }

@@ -8,7 +8,7 @@
 import { constants } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readIfThere, writeConfiguration } from './files.ts';
+import { readFileIfExists, writeConfiguration } from './files.ts';
 import type { JoinMode } from './joining.ts';
 import { certificatesOf } from './node-secret.ts';
 import type { RenderedFile } from './render.ts';
@@ -21,7 +21,7 @@ const WITHHELD_FILE = `${PEM_FILES.internodeAuthorities}.withheld`;
  * Returns the files to start with. A restored node trusts only its own certificate, because Cassandra rejects an empty
  * truststore.
  */
-export function secludedIfRestored(
+export function isolateIfRestored(
   files: readonly RenderedFile[],
   joins: JoinMode | undefined,
 ): readonly RenderedFile[] {
@@ -37,16 +37,16 @@ export function secludedIfRestored(
   );
 }
 
-export async function isSecluded(folder: string): Promise<boolean> {
-  return (await readIfThere(join(folder, WITHHELD_FILE))) !== undefined;
+export async function isIsolated(folder: string): Promise<boolean> {
+  return (await readFileIfExists(join(folder, WITHHELD_FILE))) !== undefined;
 }
 
 /**
  * Restores the real truststore. Does nothing if the node is not isolated.
  * @param reload makes Cassandra reload its certificates.
  */
-export async function endSeclusion(folder: string, reload: () => Promise<void>): Promise<void> {
-  if (!(await isSecluded(folder))) return;
+export async function endIsolation(folder: string, reload: () => Promise<void>): Promise<void> {
+  if (!(await isIsolated(folder))) return;
   // This runs as root in a directory that Cassandra can write to. Following a symlink could expose any file to
   // Cassandra.
   const text = await readFile(join(folder, WITHHELD_FILE), {

@@ -41,17 +41,17 @@ export function cassandraSettings(description: RingNodeDescription): readonly Ya
     access(description),
     timeouts(),
     transport(description),
-    work(description),
-    absentNodes(description),
+    concurrency(description),
+    hintedHandoff(description),
     repairs(description),
     conditionalWrites(),
-    guards(),
+    guardrails(),
   ];
 }
 
 function membershipSettings({ cluster, address, seeds, ports, tokens, joins }: RingNodeDescription): YamlSection {
   // Seeds never bootstrap, so a seed that must stream is removed from its own seed list for this start.
-  const asked = streamsFirst(joins) ? seeds.filter((seed) => seed !== address) : seeds;
+  const seedList = streamsFirst(joins) ? seeds.filter((seed) => seed !== address) : seeds;
   const membership: YamlMap =
     'given' in tokens
       ? { num_tokens: tokens.given.length, initial_token: tokens.given.join(',') }
@@ -68,7 +68,7 @@ function membershipSettings({ cluster, address, seeds, ports, tokens, joins }: R
       storage_port: ports.storage,
       native_transport_port: ports.cql,
       seed_provider: [
-        { class_name: 'org.apache.cassandra.locator.SimpleSeedProvider', parameters: [{ seeds: asked.join(',') }] },
+        { class_name: 'org.apache.cassandra.locator.SimpleSeedProvider', parameters: [{ seeds: seedList.join(',') }] },
       ],
       endpoint_snitch: 'GossipingPropertyFileSnitch',
       partitioner: 'org.apache.cassandra.dht.Murmur3Partitioner',
@@ -192,7 +192,7 @@ function transport({ sizing: { processors } }: RingNodeDescription): YamlSection
   };
 }
 
-function work({ sizing: { processors } }: RingNodeDescription): YamlSection {
+function concurrency({ sizing: { processors } }: RingNodeDescription): YamlSection {
   return {
     comment: 'Concurrency. An LWT occupies a write thread until it finishes, so there are twice the usual number.',
     settings: {
@@ -208,7 +208,7 @@ function work({ sizing: { processors } }: RingNodeDescription): YamlSection {
   };
 }
 
-function absentNodes({ hintWindowMs, sizing: { quickStart } }: RingNodeDescription): YamlSection {
+function hintedHandoff({ hintWindowMs, sizing: { quickStart } }: RingNodeDescription): YamlSection {
   return {
     comment: 'Hinted handoff. A node that is down for longer than the hint window needs a repair.',
     settings: {
@@ -268,7 +268,7 @@ function conditionalWrites(): YamlSection {
   };
 }
 
-function guards(): YamlSection {
+function guardrails(): YamlSection {
   return {
     comment: 'Guardrails against operations that would harm the cluster. Superusers are exempt.',
     settings: {

@@ -2,11 +2,11 @@
 
 /** Cassandra's own default: enough for a ring that stays below fifty nodes. */
 export const TOKENS = 16;
-const LEAST = -(2n ** 63n);
+const MIN_TOKEN = -(2n ** 63n);
 /** Distance between consecutive tokens of one node. */
 const STEP = 2n ** 64n / BigInt(TOKENS);
 /** Offset that keeps the tokens of different data centers distinct. */
-const ASIDE = 2n ** 32n;
+const DATA_CENTER_OFFSET = 2n ** 32n;
 
 /**
  * Cassandra allocates tokens based on those that a node can see. Two nodes that start within 30 seconds choose the same
@@ -17,6 +17,6 @@ const ASIDE = 2n ** 32n;
  */
 export function seedTokens(place: number, replicationFactor: number): readonly string[] {
   const within = (STEP / BigInt(replicationFactor)) * BigInt(place % replicationFactor);
-  const aside = ASIDE * BigInt(Math.floor(place / replicationFactor));
-  return Array.from({ length: TOKENS }, (_, index) => String(LEAST + STEP * BigInt(index) + within + aside));
+  const offset = DATA_CENTER_OFFSET * BigInt(Math.floor(place / replicationFactor));
+  return Array.from({ length: TOKENS }, (_, index) => String(MIN_TOKEN + STEP * BigInt(index) + within + offset));
 }

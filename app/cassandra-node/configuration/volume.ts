@@ -5,7 +5,7 @@ import { mkdir, readdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import type { RingNodeConfig } from '../config.ts';
-import { readIfThere, writeConfiguration } from './files.ts';
+import { readFileIfExists, writeConfiguration } from './files.ts';
 import { readJoinMode, streamsFirst } from './joining.ts';
 import { awaitsRestore } from './restored.ts';
 
@@ -13,16 +13,16 @@ import { awaitsRestore } from './restored.ts';
  * A node that was down for longer could resurrect deleted rows, because its peers drop tombstones after the default
  * grace period of ten days. One day is reserved for repairing the node.
  */
-export const AWAY_DAYS_MAX = 9;
+export const MAX_DOWNTIME_DAYS = 9;
 const DAY_MS = 86_400_000;
 /** Normal clock skew is milliseconds. With a clock this far behind, new writes would lose to stored ones. */
-const CLOCK_BEHIND_MS_MAX = 3_600_000;
+const MAX_CLOCK_LAG_MS = 3_600_000;
 
 const IDENTITY_FILE = 'ring-node.json';
 const LAST_SEEN_FILE = 'last-seen';
 
 const RENDER = 'cassandra-node configuration render';
-const LET_IN = `read in docs/ring-operation.md which data may reappear, then run \`${RENDER} --though-away\``;
+const OVERRIDE_HINT = `read in docs/ring-operation.md which data may reappear, then run \`${RENDER} --though-away\``;
 
 const identitySchema = z.strictObject({
   name: z.string(),
@@ -77,7 +77,7 @@ interface VolumeOptions {
  * @returns the node's downtime in ms; 0 for a new node.
  * @throws StartRefused with instructions.
  */
-export async function takeVolume(
+export async function validateVolume(
   config: VolumeConfig,
   { now, claimVolume, thoughAway }: VolumeOptions,
 ): Promise<number> {
@@ -107,13 +107,13 @@ export async function takeVolume(
       'NO_ROWS',
       `${folder} is empty, so ${own.name} would serve reads without data: run \`picl-idp cluster init\` for a new cluster, \`picl-idp ring replace\` for a node that lost its volume, or \`picl-idp ring add\` for a new node`,
     );
-  const awayMs = isNew ? 0 : await timeAway(folder, { now, name: own.name, thoughAway });
+  const downtimeMs = isNew ? 0 : await checkDowntime(folder, { now, name: own.name, thoughAway });
   // The health service updates this timestamp every minute from here on. Write it before the identity file: after a
   // crash between the two writes, a volume with an identity but no timestamp would be rejected.
   if (isNew || thoughAway) await markSeen(folder, now);
   if (found === undefined)
     await writeConfiguration(folder, [{ name: IDENTITY_FILE, text: `${JSON.stringify(own, null, 2)}\n` }]);
-  return awayMs;
+  return downtimeMs;
 }
 
 /** Returns the data directory. @throws StartRefused if it must be a mount point and is not. */
@@ -132,7 +132,7 @@ export async function markSeen(dataFolder: string, now: number): Promise<void> {
 /** @returns the last-seen time in ms, or 0 if the volume is empty or still streaming. */
 export async function lastMemberAt(dataFolder: string): Promise<number> {
   if (!(await hasRows(dataFolder)) || streamsFirst(await readJoinMode(dataFolder))) return 0;
-  return Date.parse((await readIfThere(join(dataFolder, LAST_SEEN_FILE)))?.trim() ?? '') || 0;
+  return Date.parse((await readFileIfExists(join(dataFolder, LAST_SEEN_FILE)))?.trim() ?? '') || 0;
 }
 
 /**
@@ -154,7 +154,7 @@ async function requireMounted(folder: string): Promise<void> {
 
 async function readIdentity(folder: string): Promise<VolumeIdentity | undefined> {
   const path = join(folder, IDENTITY_FILE);
-  const text = await readIfThere(path);
+  const text = await readFileIfExists(path);
   if (text === undefined) return undefined;
   try {
     return identitySchema.parse(JSON.parse(text));
@@ -187,15 +187,15 @@ export async function hasRows(folder: string): Promise<boolean> {
   }
 }
 
-async function timeAway(
+async function checkDowntime(
   folder: string,
   { now, name, thoughAway }: { now: number; name: string; thoughAway: boolean },
 ): Promise<number> {
   const path = join(folder, LAST_SEEN_FILE);
-  const text = await readIfThere(path);
+  const text = await readFileIfExists(path);
   const seenAt = Date.parse(text?.trim() ?? '');
   // Check the clock first, because the downtime is computed from it.
-  if (seenAt - now > CLOCK_BEHIND_MS_MAX)
+  if (seenAt - now > MAX_CLOCK_LAG_MS)
     throw new StartRefused(
       'CLOCK_BEHIND',
       `${name} was last up at ${new Date(seenAt).toISOString()}, but the system time is ${new Date(now).toISOString()}: correct the clock (chronyc makestep); if the recorded time is wrong instead, remove ${path} and run \`${RENDER} --though-away\``,
@@ -204,12 +204,12 @@ async function timeAway(
   if (Number.isNaN(seenAt))
     throw new StartRefused(
       'UNREADABLE',
-      `${path} does not record when ${name} was last up: if that was more than ${AWAY_DAYS_MAX} days ago, the node may resurrect deleted data: ${LET_IN}`,
+      `${path} does not record when ${name} was last up: if that was more than ${MAX_DOWNTIME_DAYS} days ago, the node may resurrect deleted data: ${OVERRIDE_HINT}`,
     );
-  if (now - seenAt > AWAY_DAYS_MAX * DAY_MS)
+  if (now - seenAt > MAX_DOWNTIME_DAYS * DAY_MS)
     throw new StartRefused(
       'AWAY_TOO_LONG',
-      `${name} was last up at ${new Date(seenAt).toISOString()}, more than ${AWAY_DAYS_MAX} days ago, and may resurrect deleted data: ${LET_IN}`,
+      `${name} was last up at ${new Date(seenAt).toISOString()}, more than ${MAX_DOWNTIME_DAYS} days ago, and may resurrect deleted data: ${OVERRIDE_HINT}`,
     );
   return Math.max(0, now - seenAt);
 }

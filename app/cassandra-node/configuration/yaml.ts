@@ -62,8 +62,8 @@ export function yamlSettings(text: string): ReadonlyMap<string, string> {
     }
     while ((open.at(-1)?.indent ?? -1) >= space.length) open.pop();
     open.push({ indent: space.length, name });
-    const whole = open.map((part) => part.name).join('.');
-    if (value !== '') settings.set(whole, value.trim());
+    const path = open.map((part) => part.name).join('.');
+    if (value !== '') settings.set(path, value.trim());
   }
   return settings;
 }

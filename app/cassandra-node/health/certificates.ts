@@ -48,18 +48,18 @@ function described({ validToDate, fingerprint256 }: X509Certificate): z.infer<ty
 }
 
 /** Expiry times of the node's two certificates, in ISO 8601. */
-export type CertificateEnds = Readonly<Record<'internode' | 'clients', string>>;
+export type CertificateExpiries = Readonly<Record<'internode' | 'clients', string>>;
 
-export function endsOf({ internode, clients }: UsedCertificates): CertificateEnds {
+export function getExpiries({ internode, clients }: UsedCertificates): CertificateExpiries {
   return { internode: internode.own.until, clients: clients.own.until };
 }
 
 /** @returns full days until the first certificate expires; negative once it has expired. */
-export function daysLeft(ends: CertificateEnds, now: number): number {
+export function daysLeft(ends: CertificateExpiries, now: number): number {
   return Math.floor((Math.min(...Object.values(ends).map((end) => Date.parse(end))) - now) / DAY_MS);
 }
 
 /** Applies `daysLeft` to the files in a configuration directory. */
 export async function readCertificateDays(folder: string, now: number): Promise<number> {
-  return daysLeft(endsOf(await readUsedCertificates(folder)), now);
+  return daysLeft(getExpiries(await readUsedCertificates(folder)), now);
 }

@@ -16,28 +16,31 @@ export interface Check {
 }
 
 /** A value, or the error that occurred while reading it. */
-export type Found<Value> = { readonly value: Value } | { readonly error: unknown };
+export type ReadResult<Value> = { readonly value: Value } | { readonly error: unknown };
 
 export interface Findings {
-  readonly cassandra: Found<OwnState>;
-  readonly volume: Found<VolumeState>;
+  readonly cassandra: ReadResult<OwnState>;
+  readonly volume: ReadResult<VolumeState>;
   /** Names of drifted configuration files. */
-  readonly drift: Found<readonly string[]>;
+  readonly drift: ReadResult<readonly string[]>;
   /** Has no value on a host without an attached interface. */
-  readonly routing: Found<{ readonly problem: string | undefined } | undefined>;
+  readonly routing: ReadResult<{ readonly problem: string | undefined } | undefined>;
 }
 
 /** Reads a value; an error becomes part of the result. */
-export async function find<Value>(look: () => Promise<Value>): Promise<Found<Value>> {
+export async function tryRead<Value>(read: () => Promise<Value>): Promise<ReadResult<Value>> {
   try {
-    return { value: await look() };
+    return { value: await read() };
   } catch (error) {
     return { error };
   }
 }
 
 /** The checks, in the order in which they pass while a node starts. */
-export function checksOf({ cassandra, volume, drift, routing }: Findings, config: RingNodeConfig): readonly Check[] {
+export function evaluateChecks(
+  { cassandra, volume, drift, routing }: Findings,
+  config: RingNodeConfig,
+): readonly Check[] {
   return [
     ...volumeChecks(volume, config),
     ...routingChecks(routing),
@@ -46,34 +49,34 @@ export function checksOf({ cassandra, volume, drift, routing }: Findings, config
   ];
 }
 
-function volumeChecks(volume: Found<VolumeState>, config: RingNodeConfig): Check[] {
+function volumeChecks(volume: ReadResult<VolumeState>, config: RingNodeConfig): Check[] {
   const names = { mounted: 'the volume is mounted and takes writes', room: 'the volume has room' };
-  if ('error' in volume) return Object.values(names).map((check) => unwell(check, volume.error));
+  if ('error' in volume) return Object.values(names).map((check) => fail(check, volume.error));
   const { mounted, usedPercent } = volume.value;
   return [
     mounted || config.RING_NODE_VOLUME === 'folder'
-      ? well(names.mounted)
-      : unwell(names.mounted, `${config.RING_NODE_DATA_FOLDER} is a folder of the machine's own disk`),
+      ? pass(names.mounted)
+      : fail(names.mounted, `${config.RING_NODE_DATA_FOLDER} is a folder of the machine's own disk`),
     usedPercent <= USED_PERCENT_MAX
-      ? well(names.room)
-      : unwell(names.room, `${usedPercent} percent are used, allowed: ${USED_PERCENT_MAX}`),
+      ? pass(names.room)
+      : fail(names.room, `${usedPercent} percent are used, allowed: ${USED_PERCENT_MAX}`),
   ];
 }
 
 function routingChecks(routing: Findings['routing']): Check[] {
   const check = "the node's traffic uses its own network interface";
-  if ('error' in routing) return [unwell(check, routing.error)];
+  if ('error' in routing) return [fail(check, routing.error)];
   if (routing.value === undefined) return [];
-  return [routing.value.problem === undefined ? well(check) : unwell(check, routing.value.problem)];
+  return [routing.value.problem === undefined ? pass(check) : fail(check, routing.value.problem)];
 }
 
-function configurationCheck(drift: Found<readonly string[]>): Check {
+function configurationCheck(drift: ReadResult<readonly string[]>): Check {
   const check = 'the configuration is as rendered';
-  if ('error' in drift) return unwell(check, drift.error);
-  return drift.value.length === 0 ? well(check) : unwell(check, `changed: ${drift.value.join(', ')}`);
+  if ('error' in drift) return fail(check, drift.error);
+  return drift.value.length === 0 ? pass(check) : fail(check, `changed: ${drift.value.join(', ')}`);
 }
 
-function cassandraChecks(cassandra: Found<OwnState>): Check[] {
+function cassandraChecks(cassandra: ReadResult<OwnState>): Check[] {
   const names = {
     answers: 'Cassandra answers',
     normal: 'its operation mode is NORMAL',
@@ -84,25 +87,25 @@ function cassandraChecks(cassandra: Found<OwnState>): Check[] {
   if ('error' in cassandra) {
     const { answers, ...others } = names;
     return [
-      unwell(answers, cassandra.error),
-      ...Object.values(others).map((check) => unwell(check, 'not known: Cassandra does not answer')),
+      fail(answers, cassandra.error),
+      ...Object.values(others).map((check) => fail(check, 'not known: Cassandra does not answer')),
     ];
   }
   const { OperationMode, Joined, GossipRunning, NativeTransportRunning } = cassandra.value;
   return [
-    well(names.answers),
-    OperationMode === 'NORMAL' ? well(names.normal) : unwell(names.normal, `it is ${OperationMode}`),
-    Joined ? well(names.joined) : unwell(names.joined, 'it has not'),
-    GossipRunning ? well(names.gossip) : unwell(names.gossip, 'gossip is off'),
-    NativeTransportRunning ? well(names.clients) : unwell(names.clients, 'native transport is off'),
+    pass(names.answers),
+    OperationMode === 'NORMAL' ? pass(names.normal) : fail(names.normal, `it is ${OperationMode}`),
+    Joined ? pass(names.joined) : fail(names.joined, 'it has not'),
+    GossipRunning ? pass(names.gossip) : fail(names.gossip, 'gossip is off'),
+    NativeTransportRunning ? pass(names.clients) : fail(names.clients, 'native transport is off'),
   ];
 }
 
-function well(check: string): Check {
+function pass(check: string): Check {
   return { check, well: true };
 }
 
-function unwell(check: string, why: unknown): Check {
+function fail(check: string, why: unknown): Check {
   return { check, well: false, why: reason(why) };
 }
 

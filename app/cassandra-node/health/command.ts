@@ -3,10 +3,10 @@
 import { Command } from 'commander';
 import { runService } from '../../platform/lifecycle.ts';
 import { readRingNodeConfig } from '../config.ts';
-import { noteMember } from '../configuration/joining.ts';
+import { markJoined } from '../configuration/joining.ts';
 import { markSeen } from '../configuration/volume.ts';
 import { createManagementClient, managementUrl } from '../management/client.ts';
-import { createRepairKeeper } from '../repair/keeper.ts';
+import { createRepairScheduler } from '../repair/keeper.ts';
 import { eachMinute } from './each-minute.ts';
 import { logEachMinute } from './minute-report.ts';
 import { createObserver } from './observer.ts';
@@ -31,21 +31,21 @@ async function startHealth(
   const { RING_NODE_ADDRESS: host, RING_NODE_HEALTH_PORT: port, RING_NODE_DATA_FOLDER: folder } = config;
   await app.listen({ host, port });
   log.info({ host, port }, 'listening');
-  const endTelling = logEachMinute({
+  const stopReporting = logEachMinute({
     observer,
     log,
     markSeen: async () => {
       await markSeen(folder, now());
-      await noteMember(folder);
+      await markJoined(folder);
     },
   });
-  const endKeeping = eachMinute(createRepairKeeper({ management, address: host, dataFolder: folder, log, now }), {
+  const stopRepairs = eachMinute(createRepairScheduler({ management, address: host, dataFolder: folder, log, now }), {
     onError: (error) => log.error({ err: error }, 'repair scheduling failed'),
   });
   return {
     stop: async () => {
-      endTelling();
-      endKeeping();
+      stopReporting();
+      stopRepairs();
       await app.drainAndClose();
       await management.close();
     },

@@ -13,17 +13,17 @@ interface EachMinuteOptions {
  * the timer.
  */
 export function eachMinute(work: () => Promise<void>, { everyMs = MINUTE_MS, onError }: EachMinuteOptions): () => void {
-  let open = false;
-  const minute = () => {
-    if (open) return;
-    open = true;
+  let isRunning = false;
+  const tick = () => {
+    if (isRunning) return;
+    isRunning = true;
     work()
       .catch(onError)
       .finally(() => {
-        open = false;
+        isRunning = false;
       });
   };
-  minute();
-  const timer = setInterval(minute, everyMs);
+  tick();
+  const timer = setInterval(tick, everyMs);
   return () => clearInterval(timer);
 }

@@ -2,25 +2,25 @@
 
 import { loadavg } from 'node:os';
 import * as z from 'zod';
-import { type ManagementClient, reads } from '../management/client.ts';
-import type { RepairFigures } from '../repair/records.ts';
-import { type CertificateEnds, daysLeft } from './certificates.ts';
-import { type Found, reason } from './checks.ts';
+import { jmxRead, type ManagementClient } from '../management/client.ts';
+import type { RepairMetrics } from '../repair/records.ts';
+import { type CertificateExpiries, daysLeft } from './certificates.ts';
+import { type ReadResult, reason } from './checks.ts';
 import type { ClockOffset } from './clock.ts';
 import { gossip, type NodeStates, nodeStates, ownState, schemaVersions } from './node-view.ts';
-import { type CountsByNode, type DelaysByDataCentre, readHintsNotKept, readMessageDelays } from './others.ts';
+import { type CountsByNode, type DelaysByDataCentre, readDroppedHints, readMessageDelays } from './others.ts';
 import type { VolumeState } from './volume.ts';
 
 const count = z.number().int().nonnegative();
 const metric = (name: string) => `org.apache.cassandra.metrics:${name}`;
 
-const hints = reads('org.apache.cassandra.db:type=StorageProxy', { HintsInProgress: count, TotalHints: count });
-const pendingCompactions = reads(metric('type=Compaction,name=PendingTasks'), { Value: count });
-const droppedMutations = reads(metric('type=DroppedMessage,scope=MUTATION_REQ,name=Dropped'), { Count: count });
-const load = reads(metric('type=Storage,name=Load'), { Count: count });
-const memory = reads('java.lang:type=Memory', { HeapMemoryUsage: z.object({ used: count, max: count }) });
+const hints = jmxRead('org.apache.cassandra.db:type=StorageProxy', { HintsInProgress: count, TotalHints: count });
+const pendingCompactions = jmxRead(metric('type=Compaction,name=PendingTasks'), { Value: count });
+const droppedMutations = jmxRead(metric('type=DroppedMessage,scope=MUTATION_REQ,name=Dropped'), { Count: count });
+const load = jmxRead(metric('type=Storage,name=Load'), { Count: count });
+const memory = jmxRead('java.lang:type=Memory', { HeapMemoryUsage: z.object({ used: count, max: count }) });
 
-interface CassandraFigures {
+interface CassandraMetrics {
   readonly operationMode: string;
   readonly nodes: NodeStates;
   readonly schemaVersions: number;
@@ -37,10 +37,10 @@ interface CassandraFigures {
 }
 
 /** @throws ManagementError */
-export async function readCassandraFigures(management: ManagementClient): Promise<CassandraFigures> {
-  const [answers, notKept, messageMs] = await Promise.all([
+export async function readCassandraMetrics(management: ManagementClient): Promise<CassandraMetrics> {
+  const [results, notKept, messageMs] = await Promise.all([
     management.ask(ownState, gossip, hints, pendingCompactions, droppedMutations, load, memory),
-    readHintsNotKept(management),
+    readDroppedHints(management),
     readMessageDelays(management),
   ]);
   const [
@@ -51,7 +51,7 @@ export async function readCassandraFigures(management: ManagementClient): Promis
     dropped,
     { Count: loadBytes },
     { HeapMemoryUsage },
-  ] = answers;
+  ] = results;
   return {
     operationMode: own.OperationMode,
     nodes: nodeStates(own, gossiped),
@@ -66,55 +66,55 @@ export async function readCassandraFigures(management: ManagementClient): Promis
 }
 
 /** A metric is null if it could not be read, and `unknown` then holds the reason. */
-export interface Figures {
+export interface NodeMetrics {
   readonly node: string;
   readonly dataCentre: string;
-  readonly cassandra: CassandraFigures | null;
+  readonly cassandra: CassandraMetrics | null;
   readonly volume: VolumeState | null;
   /** Size of the hints stored for nodes that are down. */
   readonly storedHintBytes: number | null;
   /** Full days until the first of the node's certificates expires. */
   readonly certificateDays: number | null;
-  readonly certificateEnds: CertificateEnds | null;
+  readonly certificateEnds: CertificateExpiries | null;
   /** When the node last repaired its primary ranges. */
-  readonly repairs: RepairFigures | null;
+  readonly repairs: RepairMetrics | null;
   readonly clockOffsetMs: number | null;
   /** One-minute load average. */
   readonly machineLoad: number;
   readonly unknown: Readonly<Record<string, string>>;
 }
 
-interface FoundFigures {
-  readonly cassandra: Found<CassandraFigures>;
-  readonly volume: Found<VolumeState>;
-  readonly storedHintBytes: Found<number>;
-  readonly certificateEnds: Found<CertificateEnds>;
-  readonly repairs: Found<RepairFigures>;
+interface MetricReadings {
+  readonly cassandra: ReadResult<CassandraMetrics>;
+  readonly volume: ReadResult<VolumeState>;
+  readonly storedHintBytes: ReadResult<number>;
+  readonly certificateEnds: ReadResult<CertificateExpiries>;
+  readonly repairs: ReadResult<RepairMetrics>;
   readonly clock: ClockOffset;
 }
 
 /** Combines the metrics that were read with the errors of those that were not. */
-export function figuresOf(
+export function combineMetrics(
   node: { readonly name: string; readonly dataCentre: string; readonly now: number },
-  { cassandra, volume, storedHintBytes, certificateEnds, repairs, clock }: FoundFigures,
-): Figures {
+  { cassandra, volume, storedHintBytes, certificateEnds, repairs, clock }: MetricReadings,
+): NodeMetrics {
   const unknown: Record<string, string> = {};
-  const given = <Value>(name: string, found: Found<Value>): Value | null => {
+  const valueOrNull = <Value>(name: string, found: ReadResult<Value>): Value | null => {
     if ('value' in found) return found.value;
     unknown[name] = reason(found.error);
     return null;
   };
-  const ends = given('certificateEnds', certificateEnds);
+  const ends = valueOrNull('certificateEnds', certificateEnds);
   if ('why' in clock) unknown['clockOffsetMs'] = clock.why;
   return {
     node: node.name,
     dataCentre: node.dataCentre,
-    cassandra: given('cassandra', cassandra),
-    volume: given('volume', volume),
-    storedHintBytes: given('storedHintBytes', storedHintBytes),
+    cassandra: valueOrNull('cassandra', cassandra),
+    volume: valueOrNull('volume', volume),
+    storedHintBytes: valueOrNull('storedHintBytes', storedHintBytes),
     certificateDays: ends === null ? null : daysLeft(ends, node.now),
     certificateEnds: ends,
-    repairs: given('repairs', repairs),
+    repairs: valueOrNull('repairs', repairs),
     clockOffsetMs: clock.offsetMs,
     machineLoad: Math.round((loadavg()[0] ?? 0) * 100) / 100,
     unknown,

@@ -3,9 +3,9 @@
 import type { Log } from '../../platform/log.ts';
 import { eachMinute } from './each-minute.ts';
 import type { Observer } from './observer.ts';
-import { createGrowth } from './others.ts';
+import { createDeltaTracker } from './others.ts';
 
-interface MinuteParts {
+interface ReportOptions {
   readonly observer: Observer;
   readonly log: Log;
   /** Records on the volume that the node is currently a cluster member. */
@@ -19,23 +19,23 @@ interface MinuteParts {
  * are logged whenever they change.
  * @returns a function that stops the reports.
  */
-export function logEachMinute({ observer, log, markSeen, everyMs }: MinuteParts): () => void {
-  let unwellBefore: string | undefined;
-  const growth = createGrowth();
-  const tell = async () => {
+export function logEachMinute({ observer, log, markSeen, everyMs }: ReportOptions): () => void {
+  let previouslyFailing: string | undefined;
+  const growth = createDeltaTracker();
+  const report = async () => {
     const [health, figures] = await Promise.all([observer.health(), observer.figures()]);
     // Log the increase, because the cumulative count would report the same dropped hints every minute.
     const hintsNotKept = figures.cassandra === null ? {} : growth(figures.cassandra.hints.notKept);
     log.info({ well: health.well, figures: { ...figures, hintsNotKept } }, 'figures');
-    const unwell = health.checks.filter(({ well }) => !well);
-    const names = unwell.map(({ check }) => check).join();
-    if (unwellBefore !== names && unwell.length > 0)
-      log.warn({ unwell: unwell.map(({ check, why }) => `${check}: ${why ?? 'no'}`) }, 'the node is unhealthy');
-    if (unwellBefore !== names && unwell.length === 0) log.info('the node is healthy');
-    unwellBefore = names;
+    const failing = health.checks.filter(({ well }) => !well);
+    const names = failing.map(({ check }) => check).join();
+    if (previouslyFailing !== names && failing.length > 0)
+      log.warn({ unwell: failing.map(({ check, why }) => `${check}: ${why ?? 'no'}`) }, 'the node is unhealthy');
+    if (previouslyFailing !== names && failing.length === 0) log.info('the node is healthy');
+    previouslyFailing = names;
     if (health.member) await markSeen();
   };
-  return eachMinute(tell, {
+  return eachMinute(report, {
     everyMs,
     onError: (error) => log.error({ err: error }, 'the health report failed'),
   });

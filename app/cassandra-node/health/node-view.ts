@@ -4,14 +4,14 @@
  */
 
 import * as z from 'zod';
-import { reads } from '../management/client.ts';
+import { jmxRead } from '../management/client.ts';
 
 /** Upper bound on the cluster size across all regions, far above any planned size. */
 const NODES_MAX = 256;
 const addresses = z.array(z.string()).max(NODES_MAX);
 
 /** Cassandra's own state, as it reports it. */
-export const ownState = reads('org.apache.cassandra.db:type=StorageService', {
+export const ownState = jmxRead('org.apache.cassandra.db:type=StorageService', {
   OperationMode: z.string(),
   Joined: z.boolean(),
   GossipRunning: z.boolean(),
@@ -32,7 +32,7 @@ export function isMember({ OperationMode, Joined, GossipRunning }: OwnState): bo
 }
 
 /** Gossip state of every node, including nodes that left the cluster days ago. */
-export const gossip = reads('org.apache.cassandra.net:type=FailureDetector', {
+export const gossip = jmxRead('org.apache.cassandra.net:type=FailureDetector', {
   AllEndpointStates: z.string().transform(gossipedStates),
 });
 type GossipedStates = z.infer<typeof gossip.answer>['AllEndpointStates'];
@@ -55,7 +55,7 @@ function gossipedStates(text: string): ReadonlyMap<string, ReadonlyMap<string, s
 }
 
 /** Returns the members that are down. Excludes removed nodes, which Cassandra lists as unreachable for three days. */
-export function awayNodes(own: OwnState, gossiped: GossipedStates): readonly string[] {
+export function findDownNodes(own: OwnState, gossiped: GossipedStates): readonly string[] {
   const hasLeft = (address: string) => {
     const states = gossiped.get(address);
     return /^(?:LEFT|removed)\b/.test(states?.get('STATUS_WITH_PORT') ?? states?.get('STATUS') ?? '');
@@ -75,7 +75,7 @@ export function nodeStates(own: OwnState, gossiped: GossipedStates): NodeStates 
     states[dataCentre][address] = letter + movementOf(own, address);
   };
   for (const address of own.LiveNodes) add(address, 'U');
-  for (const address of awayNodes(own, gossiped)) add(address, 'D');
+  for (const address of findDownNodes(own, gossiped)) add(address, 'D');
   return states;
 }
 

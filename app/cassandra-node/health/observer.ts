@@ -1,17 +1,17 @@
 /** Computes a node's health and metrics, each with a timeout and at most once per second. */
 
 import { join } from 'node:path';
-import { once, oneAtATime } from '../../platform/bounded-calls.ts';
+import { cachedCall, singleFlight } from '../../platform/bounded-calls.ts';
 import type { RingNodeConfig } from '../config.ts';
 import { configurationDrift } from '../configuration/own-configuration.ts';
 import { readNodeRoute } from '../identity/node-route.ts';
 import { findRoutingProblem } from '../identity/routing.ts';
 import type { ManagementClient } from '../management/client.ts';
-import { readRepairFigures } from '../repair/records.ts';
-import { endsOf, readUsedCertificates } from './certificates.ts';
-import { type Check, checksOf, find } from './checks.ts';
+import { readRepairMetrics } from '../repair/records.ts';
+import { getExpiries, readUsedCertificates } from './certificates.ts';
+import { type Check, evaluateChecks, tryRead } from './checks.ts';
 import { readClockOffset } from './clock.ts';
-import { type Figures, figuresOf, readCassandraFigures } from './figures.ts';
+import { combineMetrics, type NodeMetrics, readCassandraMetrics } from './figures.ts';
 import { isMember, ownState } from './node-view.ts';
 import { hintBytes, readVolumeState } from './volume.ts';
 
@@ -36,55 +36,55 @@ export interface Health {
 
 export interface Observer {
   health(): Promise<Health>;
-  figures(): Promise<Figures>;
+  figures(): Promise<NodeMetrics>;
 }
 
-interface ObserverParts {
+interface ObserverDeps {
   readonly config: RingNodeConfig;
   readonly management: ManagementClient;
   readonly now: () => number;
 }
 
-export function createObserver({ config, management, now }: ObserverParts): Observer {
+export function createObserver({ config, management, now }: ObserverDeps): Observer {
   const { RING_NODE_NAME: name, RING_NODE_DATA_CENTRE: dataCentre, RING_NODE_DATA_FOLDER: folder } = config;
-  const volume = oneAtATime(FILES_MS_MAX, () =>
+  const volume = singleFlight(FILES_MS_MAX, () =>
     readVolumeState(folder, { mayBeFolder: config.RING_NODE_VOLUME === 'folder' }),
   );
-  const storedHints = oneAtATime(FILES_MS_MAX, () => hintBytes(join(folder, 'hints')));
-  const certificates = oneAtATime(FILES_MS_MAX, async () =>
-    endsOf(await readUsedCertificates(config.RING_NODE_CONFIGURATION_FOLDER)),
+  const storedHints = singleFlight(FILES_MS_MAX, () => hintBytes(join(folder, 'hints')));
+  const certificates = singleFlight(FILES_MS_MAX, async () =>
+    getExpiries(await readUsedCertificates(config.RING_NODE_CONFIGURATION_FOLDER)),
   );
-  const repaired = oneAtATime(FILES_MS_MAX, () => readRepairFigures(folder, now()));
-  const drift = once({ everyMs: DRIFT_EVERY_MS, timeoutMs: FILES_MS_MAX, now }, () => configurationDrift(config));
-  const routing = once({ everyMs: ROUTING_EVERY_MS, timeoutMs: ROUTING_MS_MAX, now }, async () => {
+  const repaired = singleFlight(FILES_MS_MAX, () => readRepairMetrics(folder, now()));
+  const drift = cachedCall({ everyMs: DRIFT_EVERY_MS, timeoutMs: FILES_MS_MAX, now }, () => configurationDrift(config));
+  const routing = cachedCall({ everyMs: ROUTING_EVERY_MS, timeoutMs: ROUTING_MS_MAX, now }, async () => {
     const route = await readNodeRoute();
     return route && { problem: await findRoutingProblem(route) };
   });
   const limits = { everyMs: EVERY_MS, timeoutMs: READ_MS_MAX, now };
   return {
-    health: once(limits, async () => {
-      const [cassandra, looked, drifted, routed] = await Promise.all([
-        find(async () => (await management.ask(ownState))[0]),
-        find(volume),
-        find(drift),
-        find(routing),
+    health: cachedCall(limits, async () => {
+      const [cassandra, volumeState, drifted, routed] = await Promise.all([
+        tryRead(async () => (await management.ask(ownState))[0]),
+        tryRead(volume),
+        tryRead(drift),
+        tryRead(routing),
       ]);
-      const checks = checksOf({ cassandra, volume: looked, drift: drifted, routing: routed }, config);
+      const checks = evaluateChecks({ cassandra, volume: volumeState, drift: drifted, routing: routed }, config);
       const member = 'value' in cassandra && isMember(cassandra.value);
       return { node: name, well: checks.every(({ well }) => well), member, checks };
     }),
-    figures: once(limits, async () => {
-      const [cassandra, looked, storedHintBytes, certificateEnds, repairs, clock] = await Promise.all([
-        find(() => readCassandraFigures(management)),
-        find(volume),
-        find(storedHints),
-        find(certificates),
-        find(repaired),
+    figures: cachedCall(limits, async () => {
+      const [cassandra, volumeState, storedHintBytes, certificateEnds, repairs, clock] = await Promise.all([
+        tryRead(() => readCassandraMetrics(management)),
+        tryRead(volume),
+        tryRead(storedHints),
+        tryRead(certificates),
+        tryRead(repaired),
         readClockOffset(),
       ]);
-      return figuresOf(
+      return combineMetrics(
         { name, dataCentre, now: now() },
-        { cassandra, volume: looked, storedHintBytes, certificateEnds, repairs, clock },
+        { cassandra, volume: volumeState, storedHintBytes, certificateEnds, repairs, clock },
       );
     }),
   };

@@ -1,15 +1,15 @@
 /** Reads Cassandra's per-peer and per-data-center metrics. Cassandra registers these MBeans on first use. */
 
 import * as z from 'zod';
-import { type ManagementClient, ManagementError, type Question } from '../management/client.ts';
+import { type JmxRequest, type ManagementClient, ManagementError } from '../management/client.ts';
 
 const METRICS = 'org.apache.cassandra.metrics';
-const US_A_MS = 1000;
+const MICROS_PER_MS = 1000;
 
 const microseconds = z.number().nonnegative();
 
-const hints = readsEach(`${METRICS}:type=HintsService,name=Hints_*`, { Count: z.number().int().nonnegative() });
-const delays = readsEach(`${METRICS}:type=Messaging,name=*-Latency`, {
+const hints = jmxReadMatching(`${METRICS}:type=HintsService,name=Hints_*`, { Count: z.number().int().nonnegative() });
+const delays = jmxReadMatching(`${METRICS}:type=Messaging,name=*-Latency`, {
   '50thPercentile': microseconds,
   '99thPercentile': microseconds,
 });
@@ -24,8 +24,8 @@ export type DelaysByDataCentre = Readonly<Record<string, { readonly p50: number;
  * Returns the hints dropped since startup because a peer was down for longer than the hint window. @throws
  * ManagementError
  */
-export async function readHintsNotKept(management: ManagementClient): Promise<CountsByNode> {
-  const counted = await askEach(management, hints);
+export async function readDroppedHints(management: ManagementClient): Promise<CountsByNode> {
+  const counted = await queryMatching(management, hints);
   return Object.fromEntries(
     Object.entries(counted).flatMap(([bean, { Count: missed }]) => {
       // The address has the form `/10.20.40.20.7000`, optionally preceded by a host name.
@@ -41,11 +41,11 @@ export async function readHintsNotKept(management: ManagementClient): Promise<Co
  * @throws ManagementError
  */
 export async function readMessageDelays(management: ManagementClient): Promise<DelaysByDataCentre> {
-  const measured = await askEach(management, delays);
+  const measured = await queryMatching(management, delays);
   return Object.fromEntries(
     Object.entries(measured).flatMap(([bean, { '50thPercentile': p50, '99thPercentile': p99 }]) => {
       const dataCentre = /\bname=([^,]+)-Latency(?:,|$)/.exec(bean)?.[1];
-      return dataCentre === undefined ? [] : [[dataCentre, { p50: p50 / US_A_MS, p99: p99 / US_A_MS }]];
+      return dataCentre === undefined ? [] : [[dataCentre, { p50: p50 / MICROS_PER_MS, p99: p99 / MICROS_PER_MS }]];
     }),
   );
 }
@@ -54,7 +54,7 @@ export async function readMessageDelays(management: ManagementClient): Promise<D
  * Returns a function that converts cumulative counters to increases since its previous call. The first call sets the
  * baseline, because the previous process already reported those counts. A decrease means that Cassandra restarted.
  */
-export function createGrowth(): (counts: CountsByNode) => CountsByNode {
+export function createDeltaTracker(): (counts: CountsByNode) => CountsByNode {
   let before: CountsByNode | undefined;
   return (counts) => {
     const known = before ?? counts;
@@ -69,12 +69,12 @@ export function createGrowth(): (counts: CountsByNode) => CountsByNode {
   };
 }
 
-async function askEach<Values>(
+async function queryMatching<Values>(
   management: ManagementClient,
-  question: Question<Record<string, Values>>,
+  request: JmxRequest<Record<string, Values>>,
 ): Promise<Readonly<Record<string, Values>>> {
   try {
-    const [values] = await management.ask(question);
+    const [values] = await management.ask(request);
     return values;
   } catch (error) {
     // No MBean matches the pattern yet.
@@ -84,10 +84,10 @@ async function askEach<Values>(
 }
 
 /** Builds a request for attributes of all MBeans that match a pattern. The result is keyed by MBean name. */
-function readsEach<Shape extends z.ZodRawShape>(
+function jmxReadMatching<Shape extends z.ZodRawShape>(
   mbean: string,
   attributes: Shape,
-): Question<Record<string, z.infer<z.ZodObject<Shape>>>> {
+): JmxRequest<Record<string, z.infer<z.ZodObject<Shape>>>> {
   const attribute = Object.keys(attributes);
   return {
     about: `reading ${attribute.join(', ')} of each ${mbean}`,

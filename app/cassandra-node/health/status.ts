@@ -1,8 +1,8 @@
 /** Reads a node's status over JMX. Operator commands such as `cluster init` poll it. */
 
 import * as z from 'zod';
-import { executes, type ManagementClient, reads } from '../management/client.ts';
-import { awayNodes, gossip, ownState, schemaVersions } from './node-view.ts';
+import { jmxExec, jmxRead, type ManagementClient } from '../management/client.ts';
+import { findDownNodes, gossip, ownState, schemaVersions } from './node-view.ts';
 
 const addresses = z.array(z.string()).readonly();
 
@@ -33,7 +33,7 @@ export const nodeStatus = z
   .readonly();
 export type NodeStatus = z.infer<typeof nodeStatus>;
 
-const ring = reads('org.apache.cassandra.db:type=StorageService', {
+const ring = jmxRead('org.apache.cassandra.db:type=StorageService', {
   EndpointToHostId: z.record(z.string(), z.string()),
   Keyspaces: z.array(z.string()),
 });
@@ -42,14 +42,14 @@ const ring = reads('org.apache.cassandra.db:type=StorageService', {
 export async function readStatus(management: ManagementClient, name: string): Promise<NodeStatus> {
   const [own, { AllEndpointStates: gossiped }, { EndpointToHostId: hostIds, Keyspaces: keyspaces }] =
     await management.ask(ownState, gossip, ring);
-  const unreachable = awayNodes(own, gossiped);
+  const unreachable = findDownNodes(own, gossiped);
   return {
     name,
     hostId: own.LocalHostId,
     operationMode: own.OperationMode,
     live: own.LiveNodes,
     unreachable,
-    awayMs: await timesAway(management, unreachable),
+    awayMs: await readDowntimes(management, unreachable),
     joining: own.JoiningNodes,
     members: Object.keys(hostIds),
     hostIds,
@@ -60,14 +60,14 @@ export async function readStatus(management: ManagementClient, name: string): Pr
   };
 }
 
-async function timesAway(
+async function readDowntimes(
   management: ManagementClient,
   addresses: readonly string[],
 ): Promise<Readonly<Record<string, number>>> {
   if (addresses.length === 0) return {};
   const times = await management.ask(
     ...addresses.map((address) =>
-      executes(
+      jmxExec(
         'org.apache.cassandra.net:type=Gossiper',
         { operation: 'getEndpointDowntime', parameters: [address] },
         z.number(),

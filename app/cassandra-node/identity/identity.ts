@@ -9,7 +9,7 @@ import type { Log } from '../../platform/log.ts';
 import type { RingNodeConfig } from '../config.ts';
 import { attachInterface } from './interface.ts';
 import { excludeFromNetworkd, writeNodeRoute } from './node-route.ts';
-import { addressInSubnet, ensureRouted, linkOf } from './routing.ts';
+import { addressInSubnet, ensureRouted, waitForLink } from './routing.ts';
 
 const ATTEMPTS_MAX = 4;
 /** Total timeout. The previous instance may still be shutting down. */
@@ -17,7 +17,7 @@ const WAIT_MS_MAX = 600_000;
 /** EC2 API rate limits are shared by all instances in the account. */
 const POLL_EVERY_MS = 2000;
 
-export interface IdentityParts {
+export interface IdentityDeps {
   /** Tests can point it at another metadata service. */
   readonly environment: Environment;
   readonly log: Log;
@@ -30,7 +30,7 @@ export interface IdentityParts {
  * prevents a deadlock between two instances.
  * @throws AttachError
  */
-export async function takeIdentity(config: RingNodeConfig, { environment, log, now }: IdentityParts): Promise<void> {
+export async function attachIdentity(config: RingNodeConfig, { environment, log, now }: IdentityDeps): Promise<void> {
   const { RING_NODE_INTERFACE_TAG: tag, RING_NODE_ADDRESS: address, RING_NODE_STORAGE_PORT: storagePort } = config;
   const machine = await readMachineIdentity(environment);
   log.info({ ...machine, ringNode: config.RING_NODE_NAME }, 'machine known');
@@ -51,7 +51,7 @@ export async function takeIdentity(config: RingNodeConfig, { environment, log, n
     );
   }
   const own = addressInSubnet(address, subnet);
-  const link = await linkOf(macAddress, pollOptions);
+  const link = await waitForLink(macAddress, pollOptions);
   log.info({ interfaceId, link }, 'link found');
   await ensureRouted(link, own, { storagePort });
   await writeNodeRoute({ macAddress, ...own, storagePort });

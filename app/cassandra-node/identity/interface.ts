@@ -7,7 +7,7 @@ import {
 } from '@aws-sdk/client-ec2';
 import { AttachError } from '../../machine/attach-error.ts';
 import type { Attachable, AttachableKind } from '../../machine/attachable.ts';
-import { type AttachTarget, ask, attachOwn, type Ec2Parts, tagFilter } from '../../machine/ec2.ts';
+import { type AttachTarget, attachWhenFree, callEc2, type Ec2Deps, tagFilter } from '../../machine/ec2.ts';
 import type { PollOptions } from '../../machine/poll.ts';
 
 const INTERFACE: AttachableKind = {
@@ -34,25 +34,27 @@ interface OwnInterface extends Attachable {
  * holder), or INTERFACE_NOT_OURS (before anything is attached).
  */
 export async function attachInterface(
-  parts: Ec2Parts,
+  deps: Ec2Deps,
   wanted: AttachTarget & { readonly address: string },
   pollOptions: PollOptions,
 ): Promise<OwnInterface> {
-  const { ec2 } = parts;
+  const { ec2 } = deps;
   const describe = async () => {
     const command = new DescribeNetworkInterfacesCommand({ Filters: [tagFilter(wanted.tag)] });
-    const { NetworkInterfaces = [] } = await ask('DescribeNetworkInterfaces', (limits) => ec2.send(command, limits));
+    const { NetworkInterfaces = [] } = await callEc2('DescribeNetworkInterfaces', (limits) =>
+      ec2.send(command, limits),
+    );
     return NetworkInterfaces.map(ownInterface);
   };
   const check = ({ id, address }: OwnInterface) => {
     if (address === wanted.address) return;
     throw new AttachError('INTERFACE_NOT_OURS', `${id} has the address ${address}, expected ${wanted.address}`);
   };
-  const attach: Parameters<typeof attachOwn<OwnInterface>>[1]['attach'] = ({ id }, limits) => {
+  const attach: Parameters<typeof attachWhenFree<OwnInterface>>[1]['attach'] = ({ id }, limits) => {
     const command = { NetworkInterfaceId: id, InstanceId: wanted.instanceId, DeviceIndex: DEVICE_INDEX };
     return ec2.send(new AttachNetworkInterfaceCommand(command), limits);
   };
-  return attachOwn(parts, { kind: INTERFACE, describe, check, attach }, wanted, pollOptions);
+  return attachWhenFree(deps, { kind: INTERFACE, describe, check, attach }, wanted, pollOptions);
 }
 
 function ownInterface(one: NetworkInterface): OwnInterface {

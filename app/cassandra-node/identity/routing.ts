@@ -17,7 +17,7 @@ const PRIORITY = '1000';
 /**
  * The inter-region MTU on AWS. Instances use a larger one within a VPC, and oversized packets may be dropped silently.
  */
-const BETWEEN_REGIONS_BYTES_MAX = 8500;
+const INTER_REGION_MTU = 8500;
 /**
  * A placeholder peer for route lookups, which send no packets. Reserved by RFC 5737, so only a default route matches
  * it.
@@ -48,9 +48,9 @@ export function addressInSubnet(address: string, subnet: string): OwnAddress {
   const within = new BlockList();
   within.addSubnet(network, Number(prefix));
   if (!within.check(address)) throw new AttachError('INTERFACE_NOT_OURS', `${address} is not in its subnet ${subnet}`);
-  const parts = network.split('.');
+  const octets = network.split('.');
   // A network address is even, so adding one cannot overflow the last octet.
-  return { address, subnet, gateway: [...parts.slice(0, 3), Number(parts[3]) + 1].join('.') };
+  return { address, subnet, gateway: [...octets.slice(0, 3), Number(octets[3]) + 1].join('.') };
 }
 
 /**
@@ -58,7 +58,7 @@ export function addressInSubnet(address: string, subnet: string): OwnAddress {
  * @returns the interface name, for example ens6.
  * @throws AttachError LINK_MISSING.
  */
-export async function linkOf(macAddress: string, pollOptions: PollOptions): Promise<string> {
+export async function waitForLink(macAddress: string, pollOptions: PollOptions): Promise<string> {
   const link = await pollUntil(pollOptions, () => findLink(macAddress));
   if (link === undefined) throw new AttachError('LINK_MISSING', `no interface with ${macAddress} appeared in time`);
   return link;
@@ -115,9 +115,9 @@ export async function ensureRouted(
   await ip('link', 'set', 'dev', link, 'up');
   await ip('route', 'replace', subnet, 'dev', link, 'scope', 'link', 'src', address, 'table', TABLE);
   const [shown] = PACKETS.parse(await ipJson('link', 'show', 'dev', link));
-  const mtu = Math.min(shown?.mtu ?? BETWEEN_REGIONS_BYTES_MAX, BETWEEN_REGIONS_BYTES_MAX);
-  const whole = ['default', 'via', gateway, 'dev', link, 'src', address, 'mtu', String(mtu)];
-  await ip('route', 'replace', ...whole, 'table', TABLE);
+  const mtu = Math.min(shown?.mtu ?? INTER_REGION_MTU, INTER_REGION_MTU);
+  const defaultRoute = ['default', 'via', gateway, 'dev', link, 'src', address, 'mtu', String(mtu)];
+  await ip('route', 'replace', ...defaultRoute, 'table', TABLE);
   // Add the rules last, once their routes exist.
   await ensureRules(address, storagePort);
 }

@@ -9,9 +9,9 @@ export const MANAGEMENT_ORIGIN = 'http://cassandra-node';
 /** A paused JVM must not block health checks. */
 const TIMEOUT_MS = 2000;
 /** Response size limit: far above any request made here, and far below a dump of all MBeans. */
-const ANSWER_BYTES_MAX = 1_048_576;
+const MAX_RESPONSE_BYTES = 1_048_576;
 const CONNECTIONS_MAX = 2;
-const ASKS_MAX = 16;
+const MAX_PENDING_REQUESTS = 16;
 
 type ManagementErrorCode =
   /** No response: Cassandra is stopped or stalled. */
@@ -31,15 +31,15 @@ export class ManagementError extends Error {
 }
 
 /** A Jolokia request and the schema of its result. */
-export interface Question<Answer> {
+export interface JmxRequest<Answer> {
   /** Describes the request in error messages. */
   readonly about: string;
   readonly request: Readonly<Record<string, unknown>>;
   readonly answer: z.ZodType<Answer>;
 }
 
-export type Answers<Questions extends readonly Question<unknown>[]> = {
-  -readonly [Index in keyof Questions]: Questions[Index] extends Question<infer Answer> ? Answer : never;
+export type JmxResults<Questions extends readonly JmxRequest<unknown>[]> = {
+  -readonly [Index in keyof Questions]: Questions[Index] extends JmxRequest<infer Answer> ? Answer : never;
 };
 
 export interface ManagementClient {
@@ -48,17 +48,17 @@ export interface ManagementClient {
    * @returns the results, in request order.
    * @throws ManagementError if any request fails. The others may still have been executed.
    */
-  ask<const Questions extends readonly Question<unknown>[]>(...questions: Questions): Promise<Answers<Questions>>;
+  ask<const Questions extends readonly JmxRequest<unknown>[]>(...batch: Questions): Promise<JmxResults<Questions>>;
   close(): Promise<void>;
 }
 
 /**
  * Builds a request that reads MBean attributes. @param mbean for example `org.apache.cassandra.db:type=StorageService`.
  */
-export function reads<Shape extends z.ZodRawShape>(
+export function jmxRead<Shape extends z.ZodRawShape>(
   mbean: string,
   attributes: Shape,
-): Question<z.infer<z.ZodObject<Shape>>> {
+): JmxRequest<z.infer<z.ZodObject<Shape>>> {
   const attribute = Object.keys(attributes);
   return {
     about: `reading ${attribute.join(', ')} of ${mbean}`,
@@ -68,7 +68,7 @@ export function reads<Shape extends z.ZodRawShape>(
 }
 
 /** Builds a request that sets an attribute until the next restart. The result is the previous value. */
-export function writes(mbean: string, attribute: string, value: string | number | boolean): Question<unknown> {
+export function jmxWrite(mbean: string, attribute: string, value: string | number | boolean): JmxRequest<unknown> {
   return {
     about: `setting ${attribute} of ${mbean}`,
     request: { type: 'write', mbean, attribute, value },
@@ -80,11 +80,11 @@ export function writes(mbean: string, attribute: string, value: string | number 
  * Builds a request that invokes an operation. An overloaded one needs its signature, as in
  * `getDatacenter(java.lang.String)`.
  */
-export function executes<Answer>(
+export function jmxExec<Answer>(
   mbean: string,
   { operation, parameters }: { readonly operation: string; readonly parameters: readonly unknown[] },
   answer: z.ZodType<Answer>,
-): Question<Answer> {
+): JmxRequest<Answer> {
   return {
     about: `calling ${operation} of ${mbean}`,
     request: { type: 'exec', mbean, operation, arguments: parameters },
@@ -118,13 +118,13 @@ export function createManagementClient({
     connectTimeout: timeoutMs,
     headersTimeout: timeoutMs,
     bodyTimeout: timeoutMs,
-    maxResponseSize: ANSWER_BYTES_MAX,
+    maxResponseSize: MAX_RESPONSE_BYTES,
   });
-  let asks = 0;
+  let pending = 0;
 
   const send = async (requests: readonly unknown[]): Promise<unknown> => {
-    if (asks >= ASKS_MAX) throw unreachable(`more than ${ASKS_MAX} requests are pending`);
-    asks += 1;
+    if (pending >= MAX_PENDING_REQUESTS) throw unreachable(`more than ${MAX_PENDING_REQUESTS} requests are pending`);
+    pending += 1;
     try {
       const { statusCode, body } = await pool.request({
         method: 'POST',
@@ -140,22 +140,22 @@ export function createManagementClient({
       if (cause instanceof ManagementError) throw cause;
       throw unreachable(cause instanceof Error ? cause.message : String(cause), { cause });
     } finally {
-      asks -= 1;
+      pending -= 1;
     }
   };
 
   return {
-    ask: async <const Questions extends readonly Question<unknown>[]>(...questions: Questions) => {
-      const replies = REPLIES.safeParse(await send(questions.map(({ request }) => request)));
-      if (!replies.success || replies.data.length !== questions.length)
-        throw unexpected(`expected ${questions.length} results`);
-      return questions.map((question, index) => answerTo(question, replies.data[index])) as Answers<Questions>;
+    ask: async <const Questions extends readonly JmxRequest<unknown>[]>(...batch: Questions) => {
+      const replies = REPLIES.safeParse(await send(batch.map(({ request }) => request)));
+      if (!replies.success || replies.data.length !== batch.length)
+        throw unexpected(`expected ${batch.length} results`);
+      return batch.map((entry, index) => parseReply(entry, replies.data[index])) as JmxResults<Questions>;
     },
     close: () => pool.destroy(),
   };
 }
 
-function answerTo<Answer>({ about, answer }: Question<Answer>, reply: z.infer<typeof REPLIES>[number] | undefined) {
+function parseReply<Answer>({ about, answer }: JmxRequest<Answer>, reply: z.infer<typeof REPLIES>[number] | undefined) {
   if (reply === undefined || 'error' in reply)
     throw new ManagementError('REFUSED', `Cassandra refused ${about}: ${reply?.error.split('\n')[0] ?? 'no answer'}`);
   const parsed = answer.safeParse(reply.value);

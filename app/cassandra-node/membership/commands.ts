@@ -5,8 +5,8 @@
 
 import * as z from 'zod';
 import { NO_PARAMETERS, nodeCommand } from '../commands/node-command.ts';
-import { noteMember } from '../configuration/joining.ts';
-import { executes, ManagementError, reads } from '../management/client.ts';
+import { markJoined } from '../configuration/joining.ts';
+import { jmxExec, jmxRead, ManagementError } from '../management/client.ts';
 
 const SERVICE = 'org.apache.cassandra.db:type=StorageService';
 const COMPACTIONS = 'org.apache.cassandra.db:type=CompactionManager';
@@ -16,7 +16,7 @@ const RUNNING = { state: 'running' } as const;
 const DONE = { state: 'done' } as const;
 const answer = z.object({ state: z.enum(['running', 'done']) });
 
-const compactions = reads(COMPACTIONS, { Compactions: z.array(z.record(z.string(), z.string())) });
+const compactions = jmxRead(COMPACTIONS, { Compactions: z.array(z.record(z.string(), z.string())) });
 
 export const MEMBERSHIP_COMMANDS = {
   cleanup: rewriteCommand('Deletes data that this node no longer owns from a keyspace (nodetool cleanup).', {
@@ -33,12 +33,12 @@ export const MEMBERSHIP_COMMANDS = {
     description: 'Joins the cluster after a start with join_ring=false, and accepts CQL clients.',
     parameters: NO_PARAMETERS,
     answer,
-    questionMsMax: CALL_MS_MAX,
+    jmxTimeoutMs: CALL_MS_MAX,
     run: async ({ management, folders }) => {
-      const call = (operation: string) => management.ask(executes(SERVICE, { operation, parameters: [] }, z.unknown()));
-      const end = await endOf(call('joinRing()').then(() => call('startNativeTransport()')));
+      const call = (operation: string) => management.ask(jmxExec(SERVICE, { operation, parameters: [] }, z.unknown()));
+      const end = await toOperationState(call('joinRing()').then(() => call('startNativeTransport()')));
       // Otherwise the next restart would use join_ring=false again, and the node would never join.
-      if (end === DONE && folders !== undefined) await noteMember(folders.data);
+      if (end === DONE && folders !== undefined) await markJoined(folders.data);
       return end;
     },
   }),
@@ -46,28 +46,32 @@ export const MEMBERSHIP_COMMANDS = {
     description: "Streams this node's data to its peers and leaves the cluster (nodetool decommission).",
     parameters: NO_PARAMETERS,
     answer,
-    questionMsMax: CALL_MS_MAX,
+    jmxTimeoutMs: CALL_MS_MAX,
     run: async ({ management }) => {
-      const [{ OperationMode: mode }] = await management.ask(reads(SERVICE, { OperationMode: z.string() }));
+      const [{ OperationMode: mode }] = await management.ask(jmxRead(SERVICE, { OperationMode: z.string() }));
       if (mode === 'DECOMMISSIONED') return DONE;
       if (mode === 'LEAVING') return RUNNING;
       // Force the decommission: the caller has checked that enough replicas remain.
-      return endOf(management.ask(executes(SERVICE, { operation: 'decommission', parameters: [true] }, z.unknown())));
+      return toOperationState(
+        management.ask(jmxExec(SERVICE, { operation: 'decommission', parameters: [true] }, z.unknown())),
+      );
     },
   }),
   forget: nodeCommand({
     description: 'Removes a dead node and re-replicates its ranges (nodetool removenode).',
     parameters: z.strictObject({ address: z.ipv4() }),
     answer,
-    questionMsMax: CALL_MS_MAX,
+    jmxTimeoutMs: CALL_MS_MAX,
     run: async ({ management }, { address }) => {
       const [{ EndpointToHostId: members, LeavingNodes: leaving }] = await management.ask(
-        reads(SERVICE, { EndpointToHostId: z.record(z.string(), z.string()), LeavingNodes: z.array(z.string()) }),
+        jmxRead(SERVICE, { EndpointToHostId: z.record(z.string(), z.string()), LeavingNodes: z.array(z.string()) }),
       );
       const hostId = members[address];
       if (hostId === undefined) return DONE;
       if (leaving.includes(address)) return RUNNING;
-      return endOf(management.ask(executes(SERVICE, { operation: 'removeNode', parameters: [hostId] }, z.unknown())));
+      return toOperationState(
+        management.ask(jmxExec(SERVICE, { operation: 'removeNode', parameters: [hostId] }, z.unknown())),
+      );
     },
   }),
 };
@@ -86,19 +90,21 @@ function rewriteCommand(description: string, { task, operation, parameters }: Re
     description,
     parameters: z.strictObject({ keyspace: z.string().regex(/^\w{1,48}$/) }),
     answer,
-    questionMsMax: CALL_MS_MAX,
+    jmxTimeoutMs: CALL_MS_MAX,
     run: async ({ management }, { keyspace }) => {
       const [{ Compactions: found }] = await management.ask(compactions);
       if (found.some(({ taskType }) => taskType === task)) return RUNNING;
       // A nonzero result means that the operation was aborted.
       const succeeded = z.literal(0);
-      return endOf(management.ask(executes(SERVICE, { operation, parameters: [keyspace, ...parameters] }, succeeded)));
+      return toOperationState(
+        management.ask(jmxExec(SERVICE, { operation, parameters: [keyspace, ...parameters] }, succeeded)),
+      );
     },
   });
 }
 
 /** Treats a timeout as `running`. @throws ManagementError if Cassandra returns an error. */
-async function endOf(work: Promise<unknown>): Promise<typeof RUNNING | typeof DONE> {
+async function toOperationState(work: Promise<unknown>): Promise<typeof RUNNING | typeof DONE> {
   try {
     await work;
     return DONE;

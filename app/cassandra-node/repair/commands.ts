@@ -5,7 +5,7 @@
 
 import * as z from 'zod';
 import { NO_PARAMETERS, nodeCommand } from '../commands/node-command.ts';
-import { begins, javaStart, looksAt, REPAIRED } from './questions.ts';
+import { javaStart, REPAIR_KINDS, repairStatusRequest, startRepairRequest } from './questions.ts';
 import { record } from './records.ts';
 
 /** Cassandra works out what to repair before it responds. */
@@ -18,14 +18,14 @@ export const REPAIR_COMMANDS = {
     description: 'Starts a repair of a keyspace. Prints the repair number, or 0 if there are no other replicas.',
     parameters: z.strictObject({
       keyspace: z.string().regex(/^\w{1,48}$/),
-      what: z.enum(REPAIRED),
+      what: z.enum(REPAIR_KINDS),
       ranges: z.enum(['own', 'primary']),
       withoutAway: z.boolean().optional(),
     }),
     answer: z.object({ number: z.number(), startedAt }),
-    questionMsMax: BEGIN_MS_MAX,
+    jmxTimeoutMs: BEGIN_MS_MAX,
     run: async ({ management }, request) => {
-      const [number, { StartTime }] = await management.ask(begins(request), javaStart);
+      const [number, { StartTime }] = await management.ask(startRepairRequest(request), javaStart);
       return { number, startedAt: StartTime };
     },
   }),
@@ -34,7 +34,7 @@ export const REPAIR_COMMANDS = {
     parameters: z.strictObject({ number: z.int().min(1) }),
     answer: z.object({ state: z.enum(['running', 'done', 'failed', 'unknown']), said: z.string(), startedAt }),
     run: async ({ management }, { number }) => {
-      const [state, { StartTime }] = await management.ask(looksAt(number), javaStart);
+      const [state, { StartTime }] = await management.ask(repairStatusRequest(number), javaStart);
       return { ...state, startedAt: StartTime };
     },
   }),

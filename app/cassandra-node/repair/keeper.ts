@@ -5,7 +5,7 @@
 
 import type { Log } from '../../platform/log.ts';
 import { type ManagementClient, ManagementError } from '../management/client.ts';
-import { begins, looksAt, ringParts, scheduledRound } from './questions.ts';
+import { membersAndKeyspaces, repairStatusRequest, scheduledRound, startRepairRequest } from './questions.ts';
 import { readRecords, record } from './records.ts';
 
 /**
@@ -13,11 +13,11 @@ import { readRecords, record } from './records.ts';
  * commit only in its own data center. A Paxos repair must commit them to a quorum before the Paxos state expires after
  * ten days.
  */
-const DECIDED_KEYSPACE = 'picl_claims';
+const PAXOS_KEYSPACE = 'picl_claims';
 const DAY_MS = 86_400_000;
 const RETRY_MS = 600_000;
 
-interface KeeperParts {
+interface SchedulerDeps {
   readonly management: ManagementClient;
   /** The node's own address. */
   readonly address: string;
@@ -27,12 +27,12 @@ interface KeeperParts {
 }
 
 /** Returns a function to call every minute. Failed JMX requests are retried on the next call. */
-export function createRepairKeeper(parts: KeeperParts): () => Promise<void> {
-  const followSchedule = scheduleFollower(parts);
-  const repairDecisions = decisionsRepairer(parts);
+export function createRepairScheduler(deps: SchedulerDeps): () => Promise<void> {
+  const trackAutoRepair = createAutoRepairTracker(deps);
+  const repairPaxos = createPaxosRepairer(deps);
   return async () => {
-    if ((await readRecords(parts.dataFolder)) === undefined) await record(parts.dataFolder, {}, parts.now());
-    for (const step of [followSchedule, repairDecisions]) {
+    if ((await readRecords(deps.dataFolder)) === undefined) await record(deps.dataFolder, {}, deps.now());
+    for (const step of [trackAutoRepair, repairPaxos]) {
       await step().catch((error: unknown) => {
         // Cassandra is down or starting, which the health checks already report.
         if (!(error instanceof ManagementError)) throw error;
@@ -41,7 +41,7 @@ export function createRepairKeeper(parts: KeeperParts): () => Promise<void> {
   };
 }
 
-function scheduleFollower({ management, dataFolder, log, now }: KeeperParts): () => Promise<void> {
+function createAutoRepairTracker({ management, dataFolder, log, now }: SchedulerDeps): () => Promise<void> {
   let idleAfter: string | undefined;
   return async () => {
     const [{ StartTime }, running, failed, skipped, skippedTables, ...turns] = await management.ask(...scheduledRound);
@@ -51,15 +51,15 @@ function scheduleFollower({ management, dataFolder, log, now }: KeeperParts): ()
     const hasEnded = running.Value === 0 && idleAfter === round;
     idleAfter = running.Value === 0 ? round : undefined;
     if (!hasEnded || rounds === 0 || (await readRecords(dataFolder))?.round === round) return;
-    const left = { failedRanges: failed.Value, skippedRanges: skipped.Value, skippedTables: skippedTables.Value };
-    const isWhole = Object.values(left).every((count) => count === 0);
-    await record(dataFolder, { round, ...(isWhole ? { rows: isoTime(now()) } : {}) }, now());
-    if (isWhole) log.info('scheduled repair completed');
-    else log.warn(left, 'scheduled repair was incomplete: the next round retries');
+    const unrepaired = { failedRanges: failed.Value, skippedRanges: skipped.Value, skippedTables: skippedTables.Value };
+    const isComplete = Object.values(unrepaired).every((count) => count === 0);
+    await record(dataFolder, { round, ...(isComplete ? { rows: isoTime(now()) } : {}) }, now());
+    if (isComplete) log.info('scheduled repair completed');
+    else log.warn(unrepaired, 'scheduled repair was incomplete: the next round retries');
   };
 }
 
-function decisionsRepairer({ management, address, dataFolder, log, now }: KeeperParts): () => Promise<void> {
+function createPaxosRepairer({ management, address, dataFolder, log, now }: SchedulerDeps): () => Promise<void> {
   let running: number | undefined;
   let triedAt = Number.NEGATIVE_INFINITY;
   const done = async () => {
@@ -68,7 +68,7 @@ function decisionsRepairer({ management, address, dataFolder, log, now }: Keeper
   };
   return async () => {
     if (running !== undefined) {
-      const [{ state, said }] = await management.ask(looksAt(running));
+      const [{ state, said }] = await management.ask(repairStatusRequest(running));
       if (state === 'running') return;
       running = undefined;
       if (state === 'done') await done();
@@ -76,19 +76,21 @@ function decisionsRepairer({ management, address, dataFolder, log, now }: Keeper
       return;
     }
     if (now() - triedAt < RETRY_MS) return;
-    const [{ EndpointToHostId, Keyspaces }] = await management.ask(ringParts);
+    const [{ EndpointToHostId, Keyspaces }] = await management.ask(membersAndKeyspaces);
     const { decisions } = (await readRecords(dataFolder)) ?? {};
-    const isDue = isTurn({ now: now(), address, members: Object.keys(EndpointToHostId), last: decisions });
-    if (!isDue || !Keyspaces.includes(DECIDED_KEYSPACE)) return;
+    const isDue = isPaxosRepairDue({ now: now(), address, members: Object.keys(EndpointToHostId), last: decisions });
+    if (!isDue || !Keyspaces.includes(PAXOS_KEYSPACE)) return;
     triedAt = now();
-    const [number] = await management.ask(begins({ keyspace: DECIDED_KEYSPACE, what: 'decisions', ranges: 'primary' }));
+    const [number] = await management.ask(
+      startRepairRequest({ keyspace: PAXOS_KEYSPACE, what: 'decisions', ranges: 'primary' }),
+    );
     // Zero means that there are no other replicas.
     if (number === 0) await done();
     else running = number;
   };
 }
 
-interface Turn {
+interface SlotOptions {
   readonly now: number;
   readonly address: string;
   /** Addresses of all cluster members, up or down. */
@@ -101,13 +103,13 @@ interface Turn {
  * Whether the node's Paxos repair is due. Each node has a fixed time slot in the day, which avoids overlaps without
  * coordination.
  */
-export function isTurn({ now, address, members, last }: Turn): boolean {
-  const place = [...members].sort().indexOf(address);
-  if (place < 0) return false;
-  const partMs = DAY_MS / members.length;
-  const dayBegan = Math.floor(now / DAY_MS) * DAY_MS;
-  const partBegan = dayBegan + place * partMs;
-  return now >= partBegan && now < partBegan + partMs && (last === undefined || Date.parse(last) < partBegan);
+export function isPaxosRepairDue({ now, address, members, last }: SlotOptions): boolean {
+  const slot = [...members].sort().indexOf(address);
+  if (slot < 0) return false;
+  const slotMs = DAY_MS / members.length;
+  const dayStart = Math.floor(now / DAY_MS) * DAY_MS;
+  const slotStart = dayStart + slot * slotMs;
+  return now >= slotStart && now < slotStart + slotMs && (last === undefined || Date.parse(last) < slotStart);
 }
 
 function isoTime(ms: number): string {

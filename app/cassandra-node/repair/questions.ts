@@ -1,7 +1,7 @@
 /** JMX requests that start and monitor the repairs that this node coordinates. */
 
 import * as z from 'zod';
-import { executes, type Question, reads } from '../management/client.ts';
+import { type JmxRequest, jmxExec, jmxRead } from '../management/client.ts';
 
 const SERVICE = 'org.apache.cassandra.db:type=StorageService';
 const FULL_METRICS = 'org.apache.cassandra.metrics:type=AutoRepair,repairType=full';
@@ -12,12 +12,12 @@ const count = z.number().int().nonnegative();
  * - `rows`: a full repair, preceded by a Paxos repair.
  * - `decisions`: only a Paxos repair, which is cheap.
  */
-export const REPAIRED = ['rows', 'decisions'] as const;
-export type Repaired = (typeof REPAIRED)[number];
+export const REPAIR_KINDS = ['rows', 'decisions'] as const;
+export type RepairKind = (typeof REPAIR_KINDS)[number];
 
 export interface RepairRequest {
   readonly keyspace: string;
-  readonly what: Repaired;
+  readonly what: RepairKind;
   /** `own`: every range that the node replicates. `primary`: its primary ranges, as in `nodetool repair -pr`. */
   readonly ranges: 'own' | 'primary';
   /** Skips replicas that are down. @default false, so the repair fails if one is down */
@@ -25,7 +25,7 @@ export interface RepairRequest {
 }
 
 /** Starts a repair. The result is the repair number, or 0 if there are no other replicas. */
-export function begins({ keyspace, what, ranges, withoutAway = false }: RepairRequest): Question<number> {
+export function startRepairRequest({ keyspace, what, ranges, withoutAway = false }: RepairRequest): JmxRequest<number> {
   const options = {
     parallelism: 'parallel',
     primaryRange: String(ranges === 'primary'),
@@ -36,7 +36,7 @@ export function begins({ keyspace, what, ranges, withoutAway = false }: RepairRe
     repairPaxos: 'true',
     paxosOnly: String(what === 'decisions'),
   };
-  return executes(SERVICE, { operation: 'repairAsync', parameters: [keyspace, options] }, count);
+  return jmxExec(SERVICE, { operation: 'repairAsync', parameters: [keyspace, options] }, count);
 }
 
 export interface RepairState {
@@ -53,7 +53,7 @@ const STATES: Readonly<Record<string, RepairState['state']>> = {
 };
 
 /** Reads the state of a repair that was started since Cassandra's last restart. */
-export function looksAt(number: number): Question<RepairState> {
+export function repairStatusRequest(number: number): JmxRequest<RepairState> {
   const answer = z
     .array(z.string())
     .nullable()
@@ -61,26 +61,26 @@ export function looksAt(number: number): Question<RepairState> {
       const [state = '', said = ''] = found ?? [];
       return { state: STATES[state] ?? 'unknown', said };
     });
-  return executes(SERVICE, { operation: 'getParentRepairStatus', parameters: [number] }, answer);
+  return jmxExec(SERVICE, { operation: 'getParentRepairStatus', parameters: [number] }, answer);
 }
 
 /** JVM start time in ms. Repair numbers reset at each start. */
-export const javaStart = reads('java.lang:type=Runtime', { StartTime: count });
+export const javaStart = jmxRead('java.lang:type=Runtime', { StartTime: count });
 
 /** Metrics of Cassandra's automatic repair rounds. */
 export const scheduledRound = [
   javaStart,
-  reads(`${FULL_METRICS},name=RepairsInProgress`, { Value: count }),
-  reads(`${FULL_METRICS},name=FailedTokenRangesCount`, { Value: count }),
-  reads(`${FULL_METRICS},name=SkippedTokenRangesCount`, { Value: count }),
-  reads(`${FULL_METRICS},name=SkippedTablesCount`, { Value: count }),
-  reads(`${FULL_METRICS},name=RepairTurnMyTurn`, { Count: count }),
-  reads(`${FULL_METRICS},name=RepairTurnMyTurnDueToPriority`, { Count: count }),
-  reads(`${FULL_METRICS},name=RepairTurnMyTurnForceRepair`, { Count: count }),
+  jmxRead(`${FULL_METRICS},name=RepairsInProgress`, { Value: count }),
+  jmxRead(`${FULL_METRICS},name=FailedTokenRangesCount`, { Value: count }),
+  jmxRead(`${FULL_METRICS},name=SkippedTokenRangesCount`, { Value: count }),
+  jmxRead(`${FULL_METRICS},name=SkippedTablesCount`, { Value: count }),
+  jmxRead(`${FULL_METRICS},name=RepairTurnMyTurn`, { Count: count }),
+  jmxRead(`${FULL_METRICS},name=RepairTurnMyTurnDueToPriority`, { Count: count }),
+  jmxRead(`${FULL_METRICS},name=RepairTurnMyTurnForceRepair`, { Count: count }),
 ] as const;
 
 /** The cluster's members and keyspaces. */
-export const ringParts = reads(SERVICE, {
+export const membersAndKeyspaces = jmxRead(SERVICE, {
   EndpointToHostId: z.record(z.string(), z.string()),
   Keyspaces: z.array(z.string()),
 });

@@ -5,7 +5,7 @@
 
 import { join } from 'node:path';
 import * as z from 'zod';
-import { readIfThere, writeConfiguration } from '../configuration/files.ts';
+import { readFileIfExists, writeConfiguration } from '../configuration/files.ts';
 
 const FILE = 'repairs.json';
 const DAY_MS = 86_400_000;
@@ -30,7 +30,7 @@ export type RepairRecords = Readonly<z.infer<typeof schema>>;
 
 /** @returns undefined if the file is missing or invalid. */
 export async function readRecords(dataFolder: string): Promise<RepairRecords | undefined> {
-  const text = await readIfThere(join(dataFolder, FILE));
+  const text = await readFileIfExists(join(dataFolder, FILE));
   if (text === undefined) return undefined;
   try {
     return schema.parse(JSON.parse(text));
@@ -51,7 +51,7 @@ export async function record(
   return records;
 }
 
-export const repairFigures = z
+export const repairMetrics = z
   .object({
     /** Time of the last full repair of the node's primary ranges, or null if none is recorded. */
     rows: z.string().nullable(),
@@ -61,10 +61,10 @@ export const repairFigures = z
     days: z.number(),
   })
   .readonly();
-export type RepairFigures = z.infer<typeof repairFigures>;
+export type RepairMetrics = z.infer<typeof repairMetrics>;
 
 /** @throws Error if there are no records yet. */
-export async function readRepairFigures(dataFolder: string, now: number): Promise<RepairFigures> {
+export async function readRepairMetrics(dataFolder: string, now: number): Promise<RepairMetrics> {
   const records = await readRecords(dataFolder);
   if (records === undefined) throw new Error('no repair is noted yet');
   const { since, rows, decisions } = records;

@@ -6,12 +6,12 @@
 import { decideUser, type UserClaims } from '../../assignments/decide-user.ts';
 import type { Assignment, AssignmentStore, ServiceUser } from '../../storage/assignment-ports.ts';
 import type { AssignmentWriter } from '../../storage/commands/table.ts';
-import { ofWholeAccount } from '../../storage/end-credentials.ts';
+import { forWholeAccount } from '../../storage/end-credentials.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import type { AccountLookup, AccountState } from './accounts.ts';
 
 /** Conflicts occur when several of a user's devices sign in at the same time. */
-const DECISIONS_MAX = 8;
+const MAX_ATTEMPTS = 8;
 
 type AssignOutcome = Awaited<ReturnType<AssignmentWriter['settleUser']>>;
 type AssignInput = Parameters<AssignmentWriter['settleUser']>[0];
@@ -28,9 +28,9 @@ const REVOKED: AssignOutcome = { outcome: 'refused', refusal: 'old-generation' }
 
 export function createAssignmentCommands(store: AssignmentStore, options: AssignmentOptions = {}): AssignmentWriter {
   const { accountOf = FOREIGN, onReplaced = async () => undefined } = options;
-  const account = ofWholeAccount(store);
+  const account = forWholeAccount(store);
   return {
-    settleUser: (input) => retryUntilDecided(() => assignOnce(store, input, { accountOf, onReplaced })),
+    settleUser: (input) => retryOnConflict(() => assignOnce(store, input, { accountOf, onReplaced })),
     applyAccountEvent: async (event) => {
       if (event.kind === 'delete') await account.retireUser(event.email);
       else await account.endOlderCredentials(event.email, { generation: event.generation });
@@ -44,12 +44,12 @@ export function createAssignmentCommands(store: AssignmentStore, options: Assign
  * @param decide resolves to undefined if the user changed after it was read
  * @throws StoreUnavailable if every attempt conflicts
  */
-export async function retryUntilDecided<Value>(decide: () => Promise<Value | undefined>): Promise<Value> {
-  for (let decisions = 0; decisions < DECISIONS_MAX; decisions += 1) {
-    const held = await decide();
-    if (held !== undefined) return held;
+export async function retryOnConflict<Value>(decide: () => Promise<Value | undefined>): Promise<Value> {
+  for (let attempts = 0; attempts < MAX_ATTEMPTS; attempts += 1) {
+    const result = await decide();
+    if (result !== undefined) return result;
   }
-  throw new StoreUnavailable(`a user changed ${DECISIONS_MAX} times while a node was being assigned: try again`);
+  throw new StoreUnavailable(`a user changed ${MAX_ATTEMPTS} times while a node was being assigned: try again`);
 }
 
 /** Returns undefined on a write conflict. */
@@ -70,9 +70,9 @@ async function assignOnce(
   if (decided.decision === 'assign') return assignUid(store, { user, pattern, seen, claims: decided.user }, options);
   // Unreachable: a user without a record is always assigned or rejected above.
   if (seen === undefined) return undefined;
-  if (decided.decision === 'accept') return assignedAnswer(pattern, seen);
+  if (decided.decision === 'accept') return settledOutcome(pattern, seen);
   const raised = await store.raiseUser(user, { seen, claims: decided.user });
-  return raised === 'raised' ? assignedAnswer(pattern, { ...seen, ...decided.user }) : undefined;
+  return raised === 'raised' ? settledOutcome(pattern, { ...seen, ...decided.user }) : undefined;
 }
 
 /** A credential without a generation cannot be checked against password changes. */
@@ -98,17 +98,17 @@ async function assignUid(
   if (assigned.outcome !== 'assigned') return assigned.outcome === 'no-capacity' ? assigned : undefined;
   if (seen !== undefined) {
     await onReplaced();
-    return assignedAnswer(pattern, assigned.user);
+    return settledOutcome(pattern, assigned.user);
   }
   // Check again: an account event delivered between the first check and the insert found no record to update.
   const account = await accountOf(user.email);
-  if (!isRevoked(account, claims)) return assignedAnswer(pattern, assigned.user);
+  if (!isRevoked(account, claims)) return settledOutcome(pattern, assigned.user);
   if (account.state === 'live') await store.endOlderCredentials(user.email, { generation: account.generation });
   else await store.retireUser(user.email);
   return REVOKED;
 }
 
-function assignedAnswer(
+function settledOutcome(
   pattern: string,
   { uid, node, ...claims }: Pick<Assignment, 'uid' | 'node'> & UserClaims,
 ): AssignOutcome {

@@ -1,16 +1,16 @@
 /** Operator commands that manage storage nodes and their user assignments. */
 
 import { RETIRED_GENERATION } from '../../assignments/decide-user.ts';
-import { accountOfAddress } from '../../storage/account-of-address.ts';
+import { findAccountByAddress } from '../../storage/account-of-address.ts';
 import type { AssignmentStore } from '../../storage/assignment-ports.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
-import { ofWholeAccount } from '../../storage/end-credentials.ts';
+import { forWholeAccount } from '../../storage/end-credentials.ts';
 import type { AccountReader } from '../../storage/ports.ts';
-import { retryUntilDecided } from './assign-user.ts';
+import { retryOnConflict } from './assign-user.ts';
 import { switchUser } from './switch-user.ts';
 
 /** Maximum clock skew between dbwriters. Added to the revocation time so that it also covers concurrent assignments. */
-const SKEW_MS_MAX = 5000;
+const CLOCK_SKEW_MS = 5000;
 /** Operators send one request at a time, so they can share one requester identity. */
 const REQUESTER = { clientAddress: 'operators' };
 const NO_CLAIMS = { generation: 0n, keysChangedAt: 0n, clientState: '' };
@@ -30,7 +30,7 @@ export function createNodeCommands({
     addNode: async ({ service, ...node }) => ({ outcome: await store.addNode(service, node) }),
     updateNode: async ({ service, ...changes }) => ({ outcome: await store.updateNode(service, changes) }),
     revokeNode: async ({ service, node }) => {
-      const revokedAt = now() + SKEW_MS_MAX;
+      const revokedAt = now() + CLOCK_SKEW_MS;
       const updated = await store.updateNode(service, { node, revokedAt, closed: true });
       return updated === 'updated' ? { outcome: 'revoked', revokedAt } : { outcome: updated };
     },
@@ -41,7 +41,7 @@ export function createNodeCommands({
     }),
 
     findAccount: async ({ email }) => {
-      const account = await accountOfAddress(store, email, REQUESTER);
+      const account = await findAccountByAddress(store, email, REQUESTER);
       return account === undefined
         ? { outcome: 'unknown-account' }
         : { outcome: 'found', email: `${account.uid}@${accountsHost}` };
@@ -61,7 +61,7 @@ export function createNodeCommands({
       };
     },
     pinUser: ({ service, email, node }) =>
-      retryUntilDecided(async () => {
+      retryOnConflict(async () => {
         const user = { service, email };
         const { pattern, user: seen } = await store.confirmedUser(user, REQUESTER);
         if (pattern === undefined) return { outcome: 'unknown-service' };
@@ -73,7 +73,7 @@ export function createNodeCommands({
         return pinned.outcome === 'moved' ? undefined : { outcome: 'unknown-node' };
       }),
     unassignUser: async (user) => ({ outcome: await store.unassignUser(user) }),
-    retireUser: async ({ email }) => ({ outcome: await ofWholeAccount(store).retireUser(email) }),
+    retireUser: async ({ email }) => ({ outcome: await forWholeAccount(store).retireUser(email) }),
     switchUser: (input) => switchUser(store, input),
 
     listLeftData: async ({ service, ...part }) => {

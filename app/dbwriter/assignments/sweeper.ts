@@ -5,7 +5,7 @@
 
 import { SYNC_SERVICE } from '../../assignments/services.ts';
 import { withTimeout } from '../../platform/bounded-calls.ts';
-import { createLogPace, type Log } from '../../platform/log.ts';
+import { createLogThrottle, type Log } from '../../platform/log.ts';
 import type { AssignmentStore, LeftData } from '../../storage/assignment-ports.ts';
 import type { StorageClient } from '../../syncstorage/client.ts';
 import type { AccountLookup } from './accounts.ts';
@@ -46,7 +46,7 @@ export function startSweeper(options: SweeperOptions): Sweeper {
     return { sweep: async () => undefined, after: (command) => command, stop: async () => undefined };
   const stopping = new AbortController();
   const sweepOnce = createSweep({ ...options, storage, node, signal: stopping.signal });
-  const mayLog = createLogPace({ everyMs: OUTAGE_MS, now });
+  const mayLog = createLogThrottle({ everyMs: OUTAGE_MS, now });
   let succeededAt = now();
   let running = Promise.resolve();
   let queued: Promise<void> | undefined;

@@ -31,7 +31,7 @@ export function createSyncData({ reader, storage, accountsHost }: SyncDataOption
     const found = await Promise.all(emails.map((email) => reader.findUser({ service: SYNC_SERVICE, email })));
     return found.flatMap(({ user }) => (user?.hasNode === true ? [{ uid: user.uid, node: user.node }] : []));
   };
-  const ask = async <Value>(
+  const callStorage = async <Value>(
     uid: string,
     call: (client: StorageClient, users: readonly StorageUser[]) => Promise<Value>,
   ): Promise<Value> => {
@@ -43,7 +43,7 @@ export function createSyncData({ reader, storage, accountsHost }: SyncDataOption
     }
   };
   return {
-    measure: (uid) => ask(uid, (client, users) => client.usage(users)),
-    delete: (uid) => ask(uid, (client, users) => client.deleteData(users)),
+    measure: (uid) => callStorage(uid, (client, users) => client.usage(users)),
+    delete: (uid) => callStorage(uid, (client, users) => client.deleteData(users)),
   };
 }

@@ -13,7 +13,7 @@ export function verifiedEvent(
 }
 
 /** Returns a `verified` event, unless the account was already verified. */
-export function provenEvents(
+export function verificationEvents(
   account: Pick<AccountRecord, 'uid' | 'email' | 'locale' | 'verified'>,
   at: number,
 ): readonly AccountEvent[] {

@@ -3,28 +3,28 @@
 import { normalizeEmail } from '../../accounts/email-address.ts';
 import { nextGeneration } from '../../accounts/generation.ts';
 import { isContested, withSignUpMark } from '../../accounts/sign-up-marks.ts';
-import { accountBeforeSignUp, accountOfAddress } from '../../storage/account-of-address.ts';
+import { accountBeforeSignUp, findAccountByAddress } from '../../storage/account-of-address.ts';
 import type { AccountWriter, CommandInput } from '../../storage/commands/table.ts';
 import type { AccountRecord, SealedAccountRecord } from '../../storage/records.ts';
 import { auditAccount } from '../command-audit.ts';
 import { deleteEvent, loginEvents, verifiedEvent } from './account-events.ts';
 import {
   type AccountSecrets,
+  authenticatePassword,
   checkPassword,
   makeCode,
-  provePassword,
-  refuseWeakVerifier,
+  rejectWeakVerifier,
   sealedAccount,
   sealSecrets,
 } from './account-secrets.ts';
 import { type CommandContext, CommandRefused, tryPostMail } from './context.ts';
 import { tryPutDevice } from './devices.ts';
-import { openSession } from './new-tokens.ts';
+import { issueSession } from './new-tokens.ts';
 
 const KEY_BYTES = 32;
 const UID_BYTES = 16;
 /** Allowed clock skew between regions, so that the second of two concurrent sign-ups does not replace the first. */
-const CLOCKS_DIFFER_MS_MAX = 1000;
+const CLOCK_SKEW_MS = 1000;
 
 export function createAccountLifecycle(
   context: CommandContext,
@@ -32,14 +32,14 @@ export function createAccountLifecycle(
   const { store, now } = context;
   return {
     createAccount: async (input) => {
-      refuseTestSwitches(context, input);
+      rejectTestOptions(context, input);
       const claimed = await claimAddress(context, input);
       if (claimed === undefined) return { outcome: 'email-taken' };
       const { account, secrets, code } = claimed;
       const { uid, verified } = account;
       auditAccount(uid);
       const { request, mail, device, wantsKeys, sessionCreatedAt, password } = input;
-      const session = await openSession(context, {
+      const session = await issueSession(context, {
         account,
         request,
         createdAt: sessionCreatedAt,
@@ -53,10 +53,10 @@ export function createAccountLifecycle(
       });
       const deviceId = await tryPutDevice(context, { uid, sessionStoredId: session.storedId, device });
       if (!verified) {
-        const mailed = { ...mail, ...language(input) };
+        const mailContext = { ...mail, ...language(input) };
         await tryPostMail(
           context,
-          { kind: 'verify-email', to: account.email, uid, code, context: mailed },
+          { kind: 'verify-email', to: account.email, uid, code, context: mailContext },
           { account },
         );
       }
@@ -70,7 +70,7 @@ export function createAccountLifecycle(
     },
 
     destroyAccount: async (input) => {
-      const proven = await provePassword(context, input);
+      const proven = await authenticatePassword(context, input);
       if (proven.outcome !== 'right') return proven;
       // Otherwise an attacker could delete the account and sign up again, with a code that verifies it without the password.
       if (isContested(proven.account)) return { outcome: 'contested' };
@@ -95,21 +95,21 @@ async function claimAddress(context: CommandContext, input: CommandInput<'create
   const { store, now } = context;
   const { email, request } = input;
   const startedAt = now();
-  const claimOver = async (owner: AccountRecord | undefined) => {
+  const tryClaim = async (owner: AccountRecord | undefined) => {
     if (owner?.verified === true) return undefined;
     const replacement = owner && (await checkReplacement(context, owner, input));
     if (replacement === 'blocked') return undefined;
-    const made = newAccount(context, { input, replaced: owner, contested: replacement === 'contested' });
-    const events = made.account.verified ? [verifiedEvent(made.account, now())] : [];
-    const created = await store.createAccount(made.account, { replacesUid: owner?.uid, events });
-    return created === 'created' ? made : undefined;
+    const candidate = newAccount(context, { input, replaced: owner, contested: replacement === 'contested' });
+    const events = candidate.account.verified ? [verifiedEvent(candidate.account, now())] : [];
+    const created = await store.createAccount(candidate.account, { replacesUid: owner?.uid, events });
+    return created === 'created' ? candidate : undefined;
   };
   const known = await accountBeforeSignUp(store, email, request);
-  const claimed = await claimOver(known);
+  const claimed = await tryClaim(known);
   if (claimed !== undefined || known !== undefined) return claimed;
-  const owner = await accountOfAddress(store, email, request);
-  const isOlder = owner !== undefined && owner.createdAt < startedAt - CLOCKS_DIFFER_MS_MAX;
-  return isOlder ? claimOver(owner) : undefined;
+  const owner = await findAccountByAddress(store, email, request);
+  const isOlder = owner !== undefined && owner.createdAt < startedAt - CLOCK_SKEW_MS;
+  return isOlder ? tryClaim(owner) : undefined;
 }
 
 /**
@@ -134,8 +134,8 @@ function language({ request }: CommandInput<'createAccount'>) {
   return request.acceptLanguage === null ? {} : { acceptLanguage: request.acceptLanguage };
 }
 
-function refuseTestSwitches(context: CommandContext, input: CommandInput<'createAccount'>): void {
-  refuseWeakVerifier(context, input.password);
+function rejectTestOptions(context: CommandContext, input: CommandInput<'createAccount'>): void {
+  rejectWeakVerifier(context, input.password);
   if (context.development) return;
   if (input.preVerified) throw new CommandRefused('preVerified: is for development only');
   if (input.sessionCreatedAt !== undefined) throw new CommandRefused('sessionCreatedAt: is for development only');

@@ -25,7 +25,7 @@ export interface AccountSecrets {
   readonly verifyHash: Buffer;
 }
 
-type SealingParts = { readonly keyring: SealingKeyring; readonly random: RandomBytes };
+type SealingDeps = { readonly keyring: SealingKeyring; readonly random: RandomBytes };
 type SecretsVersion = { readonly uid: Hex; readonly generation: number };
 
 /**
@@ -35,7 +35,7 @@ type SecretsVersion = { readonly uid: Hex; readonly generation: number };
 export function sealSecrets(
   { kA, wrapWrapKb, verifyHash }: AccountSecrets,
   purpose: SecretsVersion,
-  { keyring, random }: SealingParts,
+  { keyring, random }: SealingDeps,
 ): string {
   return sealWithKeyring(Buffer.concat([kA, wrapWrapKb, verifyHash]), {
     keyring,
@@ -61,7 +61,7 @@ export const CODE_BYTES = 16;
 type CodePurpose = `email-code:${Hex}` | `unlock-code:${Hex}`;
 
 /** Generates a code. `code` is emailed to the user, and its encrypted form `sealed` is stored. */
-export function makeCode(purpose: CodePurpose, { keyring, random }: SealingParts): { code: Hex; sealed: string } {
+export function makeCode(purpose: CodePurpose, { keyring, random }: SealingDeps): { code: Hex; sealed: string } {
   const code = random(CODE_BYTES);
   return { code: code.toString('hex'), sealed: sealWithKeyring(code, { keyring, random, context: purpose }) };
 }
@@ -79,12 +79,12 @@ export function sameCode(left: Hex, right: Hex): boolean {
 }
 
 /** The salt and hashing scheme of an account's password. */
-type Stretching = Pick<StretchedPassword, 'authSalt' | 'verifierVersion'>;
+type HashParameters = Pick<StretchedPassword, 'authSalt' | 'verifierVersion'>;
 
 type PasswordChecked =
   | { readonly outcome: 'right'; readonly secrets: AccountSecrets }
   | { readonly outcome: 'wrong-password' }
-  | ({ readonly outcome: 'password-moved' } & Stretching);
+  | ({ readonly outcome: 'password-moved' } & HashParameters);
 
 /**
  * Verifies a password hash against an account.
@@ -98,8 +98,8 @@ export function checkPassword(
   const { authSalt, verifierVersion } = account;
   // After a forced reset the old verifier is still stored with the keys. Never compare it, because the caller can send
   // any salt.
-  const isDead = authSalt === FORCED_RESET_SALT;
-  if (isDead || password.authSalt !== authSalt || password.verifierVersion !== verifierVersion) {
+  const mustReset = authSalt === FORCED_RESET_SALT;
+  if (mustReset || password.authSalt !== authSalt || password.verifierVersion !== verifierVersion) {
     return { outcome: 'password-moved', authSalt, verifierVersion };
   }
   const secrets = openSecrets(account, keyring);
@@ -107,7 +107,7 @@ export function checkPassword(
   return right ? { outcome: 'right', secrets } : { outcome: 'wrong-password' };
 }
 
-type PasswordEvidence = {
+type PasswordAttempt = {
   readonly uid: Hex;
   /** The normalized address, which is the account's primary key. */
   readonly email: string;
@@ -116,31 +116,31 @@ type PasswordEvidence = {
   readonly request: Requester;
 };
 
-type PasswordProven =
+type PasswordAuthResult =
   | { readonly outcome: 'right'; readonly account: SealedAccountRecord; readonly secrets: AccountSecrets }
   | { readonly outcome: 'wrong-password'; readonly spelling?: string | null }
   | { readonly outcome: 'locked' | 'unknown-account' }
-  | ({ readonly outcome: 'password-moved' } & Stretching);
+  | ({ readonly outcome: 'password-moved' } & HashParameters);
 
 /**
  * Looks up the account and verifies the password. Failures are counted, and too many lock the account. A locked account
  * is rejected before the comparison.
  * @throws StoreUnavailable if the result needs a cross-region read and another region does not respond.
  */
-export function provePassword(
+export function authenticatePassword(
   context: CommandContext,
-  evidence: PasswordEvidence,
-): Promise<PasswordProven | TooManyGuesses> {
-  const { email, request } = evidence;
+  attempt: PasswordAttempt,
+): Promise<PasswordAuthResult | TooManyGuesses> {
+  const { email, request } = attempt;
   const guess = { clientAddress: request.clientAddress, email };
-  return context.limits.checkGuess(guess, () => checkPasswordEverywhere(context, evidence));
+  return context.limits.checkGuess(guess, () => checkPasswordEverywhere(context, attempt));
 }
 
-async function checkPasswordEverywhere(context: CommandContext, evidence: PasswordEvidence): Promise<PasswordProven> {
+async function checkPasswordEverywhere(context: CommandContext, attempt: PasswordAttempt): Promise<PasswordAuthResult> {
   const { store, limits } = context;
-  const { uid, email, request } = evidence;
+  const { uid, email, request } = attempt;
   const local = await store.sealedAccountByEmail(email, request);
-  const seen = await checkAgainstAccount(context, local, evidence);
+  const seen = await checkAgainstAccount(context, local, attempt);
   // No cross-region read is needed: the store has already confirmed a missing row, and an unlock replicates quickly.
   if (local === undefined || seen.outcome === 'right' || seen.outcome === 'locked') return seen;
   // The local row may be stale, holding a previous password or a previous account.
@@ -153,13 +153,13 @@ async function checkPasswordEverywhere(context: CommandContext, evidence: Passwo
         await limits.recordFailure({ clientAddress: request.clientAddress, email: local.email });
       throw error;
     });
-  const confirmed = await checkAgainstAccount(context, account, evidence);
+  const confirmed = await checkAgainstAccount(context, account, attempt);
   if (account !== undefined && confirmed.outcome === 'wrong-password') {
-    const spelling = await spellingToTry(context, account, evidence);
+    const spelling = await spellingToTry(context, account, attempt);
     const failure = { clientAddress: request.clientAddress, email: account.email, hasSpellingHint: spelling !== null };
     const { lock } = await limits.recordFailure(failure);
     if (lock) await lockAndNotify(context, account);
-    if (evidence.typedEmail !== undefined) return { ...confirmed, spelling };
+    if (attempt.typedEmail !== undefined) return { ...confirmed, spelling };
   }
   return confirmed;
 }
@@ -174,23 +174,23 @@ export async function sealedAccount(
   requester: Requester,
 ): Promise<SealedAccountRecord | undefined> {
   const local = await store.sealedAccountByEmail(account.normalizedEmail, requester);
-  const isBehind = local === undefined || local.uid !== account.uid || local.generation < account.generation;
-  return isBehind ? store.confirmedAccount(account, requester) : local;
+  const isStale = local === undefined || local.uid !== account.uid || local.generation < account.generation;
+  return isStale ? store.confirmedAccount(account, requester) : local;
 }
 
 /** Checks a password against one row of the account. */
 async function checkAgainstAccount(
   context: CommandContext,
   account: SealedAccountRecord | undefined,
-  evidence: PasswordEvidence,
-): Promise<PasswordProven> {
-  const { uid, password } = evidence;
+  attempt: PasswordAttempt,
+): Promise<PasswordAuthResult> {
+  const { uid, password } = attempt;
   if (account?.uid !== uid) return { outcome: 'unknown-account' };
   if (account.lockedAt !== null) return { outcome: 'locked' };
   const checked = checkPassword(account, password, context.keyring);
   if (checked.outcome !== 'right') return checked;
-  await resealWhenOld(context, account, checked.secrets);
-  await rememberSpelling(context, account, evidence);
+  await reencryptIfOldKey(context, account, checked.secrets);
+  await rememberSpelling(context, account, attempt);
   return { ...checked, account };
 }
 
@@ -215,7 +215,7 @@ async function lockAndNotify(context: CommandContext, account: AccountRecord): P
   await tryPostMail(context, mail, { account });
 }
 
-async function resealWhenOld(
+async function reencryptIfOldKey(
   { store, keyring, random }: CommandContext,
   account: SealedAccountRecord,
   secrets: AccountSecrets,
@@ -226,7 +226,7 @@ async function resealWhenOld(
 }
 
 /** Rejects the test-only verifier version 0 outside development. */
-export function refuseWeakVerifier({ development }: CommandContext, { verifierVersion }: StretchedPassword): void {
+export function rejectWeakVerifier({ development }: CommandContext, { verifierVersion }: StretchedPassword): void {
   if (verifierVersion === 0 && !development)
     throw new CommandRefused('password.verifierVersion: 0 is for development only');
 }

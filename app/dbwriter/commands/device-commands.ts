@@ -2,10 +2,10 @@
 
 import type { AccountWriter } from '../../storage/commands/table.ts';
 import type { CommandContext } from './context.ts';
-import { proveSession } from './proofs.ts';
+import { authenticateSession } from './proofs.ts';
 
 /** The maximum JSON size of the messages in one response. Callers accept up to 1 MiB. */
-const GIVEN_BYTES_MAX = 900_000;
+const MAX_RESPONSE_BYTES = 900_000;
 
 export function createDeviceCommands(
   context: CommandContext,
@@ -13,9 +13,9 @@ export function createDeviceCommands(
   const { store, now } = context;
   return {
     sendDeviceCommand: async ({ target, command, payload, ...signed }) => {
-      const proven = await proveSession(context, 'sendDeviceCommand', signed);
-      if (proven === undefined) return { outcome: 'invalid-token' };
-      const { account, token } = proven;
+      const auth = await authenticateSession(context, 'sendDeviceCommand', signed);
+      if (auth === undefined) return { outcome: 'invalid-token' };
+      const { account, token } = auth;
       const devices = await store.devicesOf(account);
       if (!devices.some(({ device }) => device.id === target)) return { outcome: 'unknown-device' };
       const { deviceId: sender } = token;
@@ -31,28 +31,28 @@ export function createDeviceCommands(
     },
 
     takeDeviceCommands: async ({ from, limit, ...signed }) => {
-      const proven = await proveSession(context, 'takeDeviceCommands', signed);
-      if (proven === undefined) return { outcome: 'invalid-token' };
-      const { deviceId: id, uid } = proven.token;
+      const auth = await authenticateSession(context, 'takeDeviceCommands', signed);
+      if (auth === undefined) return { outcome: 'invalid-token' };
+      const { deviceId: id, uid } = auth.token;
       if (id === null) return { outcome: 'taken', commands: [], areAll: true };
       const waiting = await store.deviceCommands({ uid, id });
       // `from` acknowledges lower indexes only if they were delivered, because a message may reach this region late.
       const isSeen = ({ index, givenAt }: (typeof waiting)[number]) => index < from && givenAt !== null;
       const due = waiting.filter((command) => !isSeen(command));
       const wanted = due.slice(0, limit);
-      const given = wanted.slice(0, countWithin(wanted, GIVEN_BYTES_MAX));
+      const delivered = wanted.slice(0, countWithin(wanted, MAX_RESPONSE_BYTES));
       const seen = waiting.filter(isSeen);
-      if (given.length > 0 || seen.length > 0) {
+      if (delivered.length > 0 || seen.length > 0) {
         const indices = (commands: typeof waiting) => commands.map(({ index }) => index);
         await store.acknowledgeDeviceCommands(
           { uid, id },
-          { given: indices(given), seen: indices(seen), givenAt: now() },
+          { given: indices(delivered), seen: indices(seen), givenAt: now() },
         );
       }
       return {
         outcome: 'taken',
-        commands: given.map(({ index, command, payload, sender }) => ({ index, command, payload, sender })),
-        areAll: given.length === due.length,
+        commands: delivered.map(({ index, command, payload, sender }) => ({ index, command, payload, sender })),
+        areAll: delivered.length === due.length,
       };
     },
   };

@@ -6,7 +6,7 @@ import type { DeviceDescription } from '../../storage/commands/values.ts';
 import type { LiveToken } from '../../storage/live-tokens.ts';
 import type { AccountRecord, SessionRecord } from '../../storage/records.ts';
 import type { CommandContext } from './context.ts';
-import { proveSession } from './proofs.ts';
+import { authenticateSession } from './proofs.ts';
 import { revokeRelated, signOut } from './sign-out.ts';
 
 const DEVICE_ID_BYTES = 16;
@@ -14,16 +14,16 @@ const DEVICE_ID_BYTES = 16;
 export function createDevices(context: CommandContext): Pick<AccountWriter, 'putDevice' | 'destroyDevice'> {
   return {
     putDevice: async ({ device, ...signed }) => {
-      const proven = await proveSession(context, 'putDevice', signed);
-      if (proven === undefined) return { outcome: 'invalid-token' };
-      if (await isOfAncestor(context, proven, device.id)) return { outcome: 'unknown-device' };
-      return putDevice(context, { uid: proven.account.uid, sessionStoredId: proven.token.storedId, device });
+      const auth = await authenticateSession(context, 'putDevice', signed);
+      if (auth === undefined) return { outcome: 'invalid-token' };
+      if (await belongsToAncestor(context, auth, device.id)) return { outcome: 'unknown-device' };
+      return putDevice(context, { uid: auth.account.uid, sessionStoredId: auth.token.storedId, device });
     },
 
     destroyDevice: async ({ id, ...signed }) => {
-      const proven = await proveSession(context, 'destroyDevice', signed);
-      if (proven === undefined) return { outcome: 'invalid-token' };
-      return { outcome: await destroyDevice(context, proven, id) };
+      const auth = await authenticateSession(context, 'destroyDevice', signed);
+      if (auth === undefined) return { outcome: 'invalid-token' };
+      return { outcome: await destroyDevice(context, auth, id) };
     },
   };
 }
@@ -49,7 +49,7 @@ async function destroyDevice(context: CommandContext, caller: LiveToken<SessionR
  * Whether the device belongs to a holder that the caller descends from. If the caller took the device over, removing it
  * would no longer sign that holder out.
  */
-async function isOfAncestor(
+async function belongsToAncestor(
   context: CommandContext,
   { token, account }: LiveToken<SessionRecord>,
   id: string | undefined,
@@ -77,23 +77,23 @@ async function putDevice(
   { store, now, random }: CommandContext,
   { uid, sessionStoredId, device }: DeviceOnSession & { device: DeviceDescription },
 ): Promise<CommandOutcome<'putDevice'>> {
-  const { id, ...described } = device;
+  const { id, ...fields } = device;
   if (id !== undefined) {
-    const updated = await store.updateDevice({ uid, id, sessionStoredId, ...cleared(described) });
+    const updated = await store.updateDevice({ uid, id, sessionStoredId, ...normalizeFields(fields) });
     if (updated.outcome === 'dead-session') return { outcome: 'invalid-token' };
     return updated.outcome === 'updated' ? { outcome: 'updated', id } : updated;
   }
   const createdAt = now();
   const fresh = { uid, id: random(DEVICE_ID_BYTES).toString('hex'), sessionStoredId, createdAt };
   const none = { pushCallback: null, pushPublicKey: null, pushAuthKey: null, availableCommands: null };
-  const { name = '', type = '', ...optional } = described;
-  const registered = await store.registerDevice({ ...fresh, name, type, ...none, ...cleared(optional) });
+  const { name = '', type = '', ...optional } = fields;
+  const registered = await store.registerDevice({ ...fresh, name, type, ...none, ...normalizeFields(optional) });
   if (registered.outcome === 'dead-session') return { outcome: 'invalid-token' };
   return registered.outcome === 'registered' ? { outcome: 'registered', id: fresh.id, createdAt } : registered;
 }
 
 /** Drops undefined fields and converts empty push fields to null. */
-function cleared<Given extends Record<string, string | undefined>>(
+function normalizeFields<Given extends Record<string, string | undefined>>(
   device: Given,
 ): { [Name in keyof Given]: Given[Name] } {
   const entries = Object.entries(device)

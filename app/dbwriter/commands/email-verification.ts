@@ -5,9 +5,9 @@ import type { AccountWriter } from '../../storage/commands/table.ts';
 import type { Requester } from '../../storage/ports.ts';
 import type { SealedAccountRecord } from '../../storage/records.ts';
 import { verifiedEvent } from './account-events.ts';
-import { lockAccount, openCode, provePassword, sameCode, sealedAccount } from './account-secrets.ts';
+import { authenticatePassword, lockAccount, openCode, sameCode, sealedAccount } from './account-secrets.ts';
 import { type CommandContext, tryPostMail } from './context.ts';
-import { proveSession } from './proofs.ts';
+import { authenticateSession } from './proofs.ts';
 
 const UID = /^[0-9a-f]{32}$/;
 
@@ -50,8 +50,8 @@ export function createEmailVerification(context: CommandContext): VerificationCo
       if (!sameCode(openCode(account.sealedEmailCode, `email-code:${uid}`, keyring), code))
         return { outcome: 'wrong-code' };
       if (isContested(account)) {
-        const proven = proof && (await proveSession(context, 'verifyEmail', { proof, request }));
-        if (proven?.account.uid !== uid) return { outcome: 'session-required', email: account.email };
+        const auth = proof && (await authenticateSession(context, 'verifyEmail', { proof, request }));
+        if (auth?.account.uid !== uid) return { outcome: 'session-required', email: account.email };
       }
       const marked = await store.markVerified(account, { unlock: false, events: [verifiedEvent(account, now())] });
       if (marked === 'verified') {
@@ -63,23 +63,23 @@ export function createEmailVerification(context: CommandContext): VerificationCo
     },
 
     resendVerifyCode: async ({ proof, mail, request }) => {
-      const proven = await proveSession(context, 'resendVerifyCode', { proof, request });
-      if (proven === undefined) return { outcome: 'invalid-token' };
-      const account = await sealedAccount(context, proven.account, request);
+      const auth = await authenticateSession(context, 'resendVerifyCode', { proof, request });
+      if (auth === undefined) return { outcome: 'invalid-token' };
+      const account = await sealedAccount(context, auth.account, request);
       if (account === undefined) return { outcome: 'invalid-token' };
       if (account.verified) return { outcome: 'done' };
       const { uid, email, sealedEmailCode } = account;
       const code = openCode(sealedEmailCode, `email-code:${uid}`, keyring);
-      const mailed = { ...mail, acceptLanguage: request.acceptLanguage ?? undefined };
-      const verify = { kind: 'verify-email', to: email, uid, code, context: mailed } as const;
+      const mailContext = { ...mail, acceptLanguage: request.acceptLanguage ?? undefined };
+      const verify = { kind: 'verify-email', to: email, uid, code, context: mailContext } as const;
       return { outcome: (await tryPostMail(context, verify, { account })) ? 'done' : 'mail-unavailable' };
     },
 
     lockAccount: async (input) => {
       if (!context.development) return { outcome: 'not-in-production' };
-      const proven = await provePassword(context, input);
-      if (proven.outcome !== 'right') return proven;
-      const { outcome } = await lockAccount(context, proven.account);
+      const auth = await authenticatePassword(context, input);
+      if (auth.outcome !== 'right') return auth;
+      const { outcome } = await lockAccount(context, auth.account);
       return { outcome: outcome === 'unknown-account' ? outcome : 'locked' };
     },
 
@@ -88,8 +88,8 @@ export function createEmailVerification(context: CommandContext): VerificationCo
       if (account === undefined) return { outcome: 'unknown-account' };
       const code = unlockCodeOf(account);
       if (code === undefined) return { outcome: 'not-locked' };
-      const mailed = { ...mail, acceptLanguage: request.acceptLanguage ?? undefined };
-      const unlock = { kind: 'unlock-account', to: account.email, uid, code, context: mailed } as const;
+      const mailContext = { ...mail, acceptLanguage: request.acceptLanguage ?? undefined };
+      const unlock = { kind: 'unlock-account', to: account.email, uid, code, context: mailContext } as const;
       return { outcome: (await tryPostMail(context, unlock, { account })) ? 'sent' : 'mail-unavailable' };
     },
 

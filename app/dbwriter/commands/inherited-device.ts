@@ -10,7 +10,7 @@ import { liveSession } from '../../storage/live-tokens.ts';
 import type { Requester } from '../../storage/ports.ts';
 import type { AccountRecord, DeviceRecord, SessionRecord } from '../../storage/records.ts';
 import type { CommandContext } from './context.ts';
-import { openSession } from './new-tokens.ts';
+import { issueSession } from './new-tokens.ts';
 
 /** The `origin` of a session that inherited a device. */
 const PASSWORD_CHANGE = 'password-change';
@@ -38,10 +38,10 @@ export async function deviceToInherit(
 export async function openSessionWithDevice(
   context: CommandContext,
   device: DeviceRecord | undefined,
-  options: Parameters<typeof openSession>[1],
-): ReturnType<typeof openSession> {
-  if (device === undefined) return openSession(context, options);
-  const opened = await openSession(context, { ...options, origin: PASSWORD_CHANGE });
+  options: Parameters<typeof issueSession>[1],
+): ReturnType<typeof issueSession> {
+  if (device === undefined) return issueSession(context, options);
+  const opened = await issueSession(context, { ...options, origin: PASSWORD_CHANGE });
   const warn = (cause: object) =>
     context.log.warn({ ...cause, uid: device.uid }, 'a device was not kept across a password change');
   try {

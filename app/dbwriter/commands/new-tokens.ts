@@ -33,21 +33,21 @@ interface NewSessionOptions extends Provenance {
 }
 
 /** Creates a session, plus a key fetch token if requested. The tokens themselves are never stored. */
-export async function openSession(
+export async function issueSession(
   context: CommandContext,
   { account, request, events, keys, createdAt, lineage, origin }: NewSessionOptions,
 ) {
-  const bornAt = createdAt ?? context.now();
+  const authenticatedAt = createdAt ?? context.now();
   const { token, tokenId, sealedHawkKey } = makeToken(context, 'sessionToken');
   const storedId = storedTokenId(tokenId);
-  const keyFetchToken = keys === undefined ? undefined : await openKeyFetch(context, account, keys);
-  const holder = { storedId, sealedHawkKey, createdAt: bornAt, clientId: null, scope: null, lineage, origin };
+  const keyFetchToken = keys === undefined ? undefined : await issueKeyFetchToken(context, account, keys);
+  const holder = { storedId, sealedHawkKey, createdAt: authenticatedAt, clientId: null, scope: null, lineage, origin };
   await storeCredential(context, account, { holder, request, events });
   return {
     storedId,
     shown: {
       sessionToken: token,
-      authAt: Math.floor(bornAt / 1000),
+      authAt: Math.floor(authenticatedAt / 1000),
       ...(keyFetchToken === undefined ? {} : { keyFetchToken }),
     },
   };
@@ -62,7 +62,7 @@ interface NewRefreshTokenOptions extends Provenance {
 }
 
 /** Creates and stores a refresh token. */
-export async function openRefreshToken(
+export async function issueRefreshToken(
   context: CommandContext,
   account: TokenOwner,
   { request, token: given, ...client }: NewRefreshTokenOptions,
@@ -85,20 +85,20 @@ async function storeCredential(
   { holder, request, events }: Pick<NewSessionOptions, 'request' | 'events'> & { readonly holder: NewCredential },
 ): Promise<void> {
   const unset = { syncedAt: null, deviceId: null, deadAt: null };
-  const born = { uid, generation, lastAccessAt: now(), userAgent: request.userAgent, ...unset };
-  await store.createSession({ ...holder, ...born }, { normalizedEmail, events });
+  const initial = { uid, generation, lastAccessAt: now(), userAgent: request.userAgent, ...unset };
+  await store.createSession({ ...holder, ...initial }, { normalizedEmail, events });
 }
 
 /** Creates an OAuth authorization code for a grant. @returns the code in hex */
-export function openAuthorizationCode(context: TokenMaker, account: TokenOwner, grant: StoredGrant): Promise<Hex> {
-  return openOneTimeToken(context, account, { kind: 'authorizationCode', payload: JSON.stringify(grant) });
+export function issueAuthorizationCode(context: TokenDeps, account: TokenOwner, grant: StoredGrant): Promise<Hex> {
+  return issueOneTimeToken(context, account, { kind: 'authorizationCode', payload: JSON.stringify(grant) });
 }
 
-type TokenMaker = Pick<CommandContext, 'store' | 'now' | 'random'>;
+type TokenDeps = Pick<CommandContext, 'store' | 'now' | 'random'>;
 
 /** Creates a key fetch token and a key bundle that only this token can decrypt. @returns the token in hex */
-export async function openKeyFetch(
-  context: TokenMaker,
+export async function issueKeyFetchToken(
+  context: TokenDeps,
   account: TokenOwner,
   { secrets, wrapwrapKey }: { secrets: AccountSecrets; wrapwrapKey: Hex },
 ): Promise<Hex> {
@@ -113,16 +113,16 @@ export async function openKeyFetch(
 }
 
 /** Creates a token that authorizes one password change or reset. @returns the token in hex */
-export function openPasswordSet(
-  context: TokenMaker,
+export function issuePasswordSetToken(
+  context: TokenDeps,
   account: TokenOwner,
   { kind, typedEmail = null }: { kind: 'passwordChangeToken' | 'accountResetToken'; typedEmail?: string | null },
 ): Promise<Hex> {
-  return openOneTimeToken(context, account, { kind, payload: typedEmail });
+  return issueOneTimeToken(context, account, { kind, payload: typedEmail });
 }
 
-async function openOneTimeToken(
-  context: TokenMaker,
+async function issueOneTimeToken(
+  context: TokenDeps,
   account: TokenOwner,
   { kind, payload }: Pick<OneTimeTokenRecord, 'kind' | 'payload'>,
 ): Promise<Hex> {
@@ -139,7 +139,7 @@ async function openOneTimeToken(
  * The address is also stored as typed, since the user will probably type it the same way again.
  * @returns the token and code in hex
  */
-export async function openForgotten(
+export async function issueForgotToken(
   context: CommandContext,
   account: TokenOwner,
   typedEmail: string,
@@ -162,10 +162,10 @@ export async function openForgotten(
 }
 
 /**
- * Decrypts the token and code that {@link openForgotten} stored, and returns them in hex with the typed address.
+ * Decrypts the token and code that {@link issueForgotToken} stored, and returns them in hex with the typed address.
  * @throws SealBroken
  */
-export function openForgottenPayload(
+export function decryptForgotPayload(
   { payload, storedId }: OneTimeTokenRecord,
   keyring: SealingKeyring,
 ): { token: Hex; code: Hex; typedEmail: string | null } {

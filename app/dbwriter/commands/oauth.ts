@@ -1,12 +1,7 @@
 /** Commands that issue, redeem and revoke OAuth authorization codes and refresh tokens. */
 
 import { storedBearerId } from '../../accounts/tokens.ts';
-import {
-  parseStoredGrant,
-  refreshTokenOf,
-  refusalOfRedemption,
-  type StoredGrant,
-} from '../../oauth/authorization-code.ts';
+import { checkRedemption, parseStoredGrant, refreshTokenOf, type StoredGrant } from '../../oauth/authorization-code.ts';
 import { lineageFrom } from '../../oauth/holders.ts';
 import { isGranted, parseScopes, SESSION_SCOPE } from '../../oauth/scopes.ts';
 import type { AccountWriter, CommandInput, CommandOutcome } from '../../storage/commands/table.ts';
@@ -17,8 +12,8 @@ import type { AccountRecord, SessionRecord } from '../../storage/records.ts';
 import type { CommandContext } from './context.ts';
 import { makeRoomForGrant } from './credential-limits.ts';
 import { moveInheritedDevice } from './inherited-device.ts';
-import { openAuthorizationCode, openRefreshToken, openSession } from './new-tokens.ts';
-import { proveSession } from './proofs.ts';
+import { issueAuthorizationCode, issueRefreshToken, issueSession } from './new-tokens.ts';
+import { authenticateSession } from './proofs.ts';
 import { revoke, revokeIssuedFor, signOutNamed, signOutOthers } from './sign-out.ts';
 
 type OauthCommands = Pick<
@@ -35,25 +30,25 @@ export function createOauth(context: CommandContext): OauthCommands {
   const { store, now } = context;
   return {
     createAuthorizationCode: async ({ grant, ...signed }) => {
-      const proven = await proveSession(context, 'createAuthorizationCode', signed);
-      if (proven === undefined) return { outcome: 'invalid-token' };
-      const { token, account } = proven;
+      const auth = await authenticateSession(context, 'createAuthorizationCode', signed);
+      if (auth === undefined) return { outcome: 'invalid-token' };
+      const { token, account } = auth;
       if (!account.verified) return { outcome: 'unverified-account' };
       const { storedId: sessionStoredId, createdAt } = token;
       const stored = { ...grant, sessionStoredId, authAt: Math.floor(createdAt / 1000) };
-      return { outcome: 'created', code: await openAuthorizationCode(context, account, stored) };
+      return { outcome: 'created', code: await issueAuthorizationCode(context, account, stored) };
     },
 
     redeemAuthorizationCode: (input) => redeemCode(context, input),
 
     createRefreshToken: async ({ clientId, scope, ...signed }) => {
-      const proven = await proveSession(context, 'createRefreshToken', signed);
-      if (proven === undefined) return { outcome: 'invalid-token' };
-      const { token: issuer, account } = proven;
+      const auth = await authenticateSession(context, 'createRefreshToken', signed);
+      if (auth === undefined) return { outcome: 'invalid-token' };
+      const { token: issuer, account } = auth;
       if (!account.verified) return { outcome: 'unverified-account' };
       const { request } = signed;
       await makeRoomForGrant(context, account, { issuer, clientId, count: 1 });
-      const issued = await openRefreshToken(context, account, {
+      const issued = await issueRefreshToken(context, account, {
         clientId,
         scope,
         request,
@@ -73,18 +68,18 @@ export function createOauth(context: CommandContext): OauthCommands {
     },
 
     endSession: async ({ storedId, ...signed }) => {
-      const proven = await proveSession(context, 'endSession', signed);
-      if (proven === undefined) return { outcome: 'invalid-token' };
+      const auth = await authenticateSession(context, 'endSession', signed);
+      if (auth === undefined) return { outcome: 'invalid-token' };
       const found = await store.sessionWithAccount(storedId, signed.request);
-      if (found === undefined || found.token.uid !== proven.account.uid) return { outcome: 'unknown-session' };
-      await signOutNamed(context, proven, found.token);
+      if (found === undefined || found.token.uid !== auth.account.uid) return { outcome: 'unknown-session' };
+      await signOutNamed(context, auth, found.token);
       return { outcome: found.token.deadAt === null ? 'ended' : 'unknown-session' };
     },
 
     endOtherSessions: async (signed) => {
-      const proven = await proveSession(context, 'endOtherSessions', signed);
-      if (proven === undefined) return { outcome: 'invalid-token' };
-      await signOutOthers(context, proven);
+      const auth = await authenticateSession(context, 'endOtherSessions', signed);
+      if (auth === undefined) return { outcome: 'invalid-token' };
+      await signOutOthers(context, auth);
       return { outcome: 'ended' };
     },
   };
@@ -100,7 +95,7 @@ async function redeemCode(
   const found = await store.oneTimeTokenWithAccount(kind, origin, request);
   if (found === undefined) return { outcome: 'unknown-code' };
   const grant = parseStoredGrant(found.token.payload);
-  const refusal = refusalOfRedemption(grant, redeemer);
+  const refusal = checkRedemption(grant, redeemer);
   if (found.token.deadAt !== null) {
     // Reusing a code revokes its tokens, but only with the correct verifier. A code found in browser history must not
     // be enough to sign a client out.
@@ -155,8 +150,8 @@ async function issueForCode(
   if (count > 0) await makeRoomForGrant(context, account, { issuer, clientId, count });
   const createdAt = 1000 * grant.authAt;
   return {
-    refresh: isOffline ? await openRefreshToken(context, account, { ...shared, clientId, scope, token }) : undefined,
-    opened: wantsSession ? await openSession(context, { ...shared, account, events: [], createdAt }) : undefined,
+    refresh: isOffline ? await issueRefreshToken(context, account, { ...shared, clientId, scope, token }) : undefined,
+    opened: wantsSession ? await issueSession(context, { ...shared, account, events: [], createdAt }) : undefined,
   };
 }
 

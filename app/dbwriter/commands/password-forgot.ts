@@ -3,25 +3,25 @@
 import type { Hex } from '../../accounts/hex.ts';
 import { FORGOT_CODE_TRIES, TOKEN_LIFETIME_MS, ttlSeconds } from '../../accounts/lifetimes.ts';
 import { isContested } from '../../accounts/sign-up-marks.ts';
-import { accountOfAddress } from '../../storage/account-of-address.ts';
+import { findAccountByAddress } from '../../storage/account-of-address.ts';
 import type { AccountWriter, CommandInput } from '../../storage/commands/table.ts';
 import type { Requester } from '../../storage/ports.ts';
 import type { AccountRecord } from '../../storage/records.ts';
 import { auditAccount } from '../command-audit.ts';
-import { provenEvents } from './account-events.ts';
+import { verificationEvents } from './account-events.ts';
 import { sameCode, sealedAccount } from './account-secrets.ts';
 import { type CommandContext, tryPostMail } from './context.ts';
-import { openForgotten, openForgottenPayload, openPasswordSet } from './new-tokens.ts';
-import { proveOneTimeToken } from './proofs.ts';
+import { decryptForgotPayload, issueForgotToken, issuePasswordSetToken } from './new-tokens.ts';
+import { authenticateOneTimeToken } from './proofs.ts';
 
 const KIND = 'passwordForgotToken';
 /**
  * An older link is replaced instead of resent. Otherwise an attacker could exhaust the user's email quota with links
  * that are about to expire.
  */
-const RESEND_AGE_MS_MAX = TOKEN_LIFETIME_MS[KIND] / 2;
+const MAX_RESEND_AGE_MS = TOKEN_LIFETIME_MS[KIND] / 2;
 
-type MailAsked = Pick<CommandInput<'sendForgotCode'>, 'mail' | 'request'>;
+type MailRequest = Pick<CommandInput<'sendForgotCode'>, 'mail' | 'request'>;
 type ForgotCommands = Pick<AccountWriter, 'sendForgotCode' | 'resendForgotCode' | 'verifyForgotCode'>;
 
 export function createPasswordForgot(context: CommandContext): ForgotCommands {
@@ -30,10 +30,10 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
   /** @returns false if the email could not be queued */
   const mailCode = (
     account: AccountRecord,
-    { token, code, createdAt, mail, request }: { token: Hex; code: Hex; createdAt: number } & MailAsked,
+    { token, code, createdAt, mail, request }: { token: Hex; code: Hex; createdAt: number } & MailRequest,
   ): Promise<boolean> => {
-    const mailed = { ...mail, acceptLanguage: request.acceptLanguage ?? undefined };
-    const reset = { kind: 'reset-password', to: account.email, token, code, context: mailed } as const;
+    const mailContext = { ...mail, acceptLanguage: request.acceptLanguage ?? undefined };
+    const reset = { kind: 'reset-password', to: account.email, token, code, context: mailContext } as const;
     return tryPostMail(context, reset, { account, goodUntil: createdAt + TOKEN_LIFETIME_MS[KIND] });
   };
 
@@ -45,29 +45,29 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
     const sealed = await sealedAccount(context, account, requester);
     if (sealed === undefined) return false;
     if (isContested(sealed)) return true;
-    const events = provenEvents(account, now());
+    const events = verificationEvents(account, now());
     return (await store.markVerified(account, { unlock: true, events })) !== 'unknown-account';
   };
 
   return {
     sendForgotCode: async ({ email, mail, request }) => {
-      const account = await accountOfAddress(store, email, request);
+      const account = await findAccountByAddress(store, email, request);
       if (account === undefined) return { outcome: 'unknown-account' };
       auditAccount(account.uid);
-      const { token, code, createdAt } = await openForgotten(context, account, email);
+      const { token, code, createdAt } = await issueForgotToken(context, account, email);
       if (!(await mailCode(account, { token, code, createdAt, mail, request }))) return { outcome: 'mail-unavailable' };
       const ttl = ttlSeconds(KIND, { createdAt }, now());
       return { outcome: 'sent', passwordForgotToken: token, ttlSeconds: ttl, tries: FORGOT_CODE_TRIES };
     },
 
     resendForgotCode: async ({ proof, mail, request }) => {
-      const proven = await proveOneTimeToken(context, 'resendForgotCode', { kind: KIND, proof, request });
-      if (proven === undefined) return { outcome: 'invalid-token' };
-      const { account } = proven;
-      const stored = { ...proven.token, ...openForgottenPayload(proven.token, keyring) };
-      const isOld = now() - stored.createdAt > RESEND_AGE_MS_MAX;
+      const auth = await authenticateOneTimeToken(context, 'resendForgotCode', { kind: KIND, proof, request });
+      if (auth === undefined) return { outcome: 'invalid-token' };
+      const { account } = auth;
+      const stored = { ...auth.token, ...decryptForgotPayload(auth.token, keyring) };
+      const isOld = now() - stored.createdAt > MAX_RESEND_AGE_MS;
       const { token, code, createdAt } = isOld
-        ? await openForgotten(context, account, stored.typedEmail ?? account.email)
+        ? await issueForgotToken(context, account, stored.typedEmail ?? account.email)
         : stored;
       if (!(await mailCode(account, { token, code, createdAt, mail, request }))) return { outcome: 'mail-unavailable' };
       const ttl = ttlSeconds(KIND, { createdAt }, now());
@@ -76,11 +76,11 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
     },
 
     verifyForgotCode: async ({ proof, code, request }) => {
-      const proven = await proveOneTimeToken(context, 'verifyForgotCode', { kind: KIND, proof, request });
-      if (proven === undefined) return { outcome: 'invalid-token' };
-      const { token, account } = proven;
+      const auth = await authenticateOneTimeToken(context, 'verifyForgotCode', { kind: KIND, proof, request });
+      if (auth === undefined) return { outcome: 'invalid-token' };
+      const { token, account } = auth;
       const deadAt = now();
-      const forgotten = openForgottenPayload(token, keyring);
+      const forgotten = decryptForgotPayload(token, keyring);
       if (!sameCode(forgotten.code, code)) {
         const spent = await store.spendTry(token.storedId);
         if (spent === undefined) return { outcome: 'invalid-token' };
@@ -90,7 +90,7 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
       // to retry.
       if (!(await verifyAndUnlock(account, request))) return { outcome: 'invalid-token' };
       if (!(await store.takeOneTimeToken(KIND, token.storedId, { deadAt }))) return { outcome: 'invalid-token' };
-      const accountResetToken = await openPasswordSet(context, account, {
+      const accountResetToken = await issuePasswordSetToken(context, account, {
         kind: 'accountResetToken',
         typedEmail: forgotten.typedEmail,
       });

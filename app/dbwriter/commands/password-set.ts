@@ -5,19 +5,19 @@ import { xorBytes } from '../../accounts/key-bundle.ts';
 import type { AccountWriter, CommandInput } from '../../storage/commands/table.ts';
 import type { LiveToken } from '../../storage/live-tokens.ts';
 import type { AccountRecord, DeviceRecord, OneTimeTokenRecord, SealedAccountRecord } from '../../storage/records.ts';
-import { passwordEvent, provenEvents } from './account-events.ts';
+import { passwordEvent, verificationEvents } from './account-events.ts';
 import {
   type AccountSecrets,
+  authenticatePassword,
   openSecrets,
-  provePassword,
-  refuseWeakVerifier,
+  rejectWeakVerifier,
   sealedAccount,
   sealSecrets,
 } from './account-secrets.ts';
 import { type CommandContext, CommandRefused, tryPostMail } from './context.ts';
 import { deviceToInherit, openSessionWithDevice } from './inherited-device.ts';
-import { openKeyFetch, openPasswordSet } from './new-tokens.ts';
-import { proveOneTimeToken } from './proofs.ts';
+import { issueKeyFetchToken, issuePasswordSetToken } from './new-tokens.ts';
+import { authenticateOneTimeToken } from './proofs.ts';
 import { spellingOf } from './spellings.ts';
 
 const KEY_BYTES = 32;
@@ -28,18 +28,21 @@ export function createPasswordSet(context: CommandContext): PasswordSetCommands 
   const { limits, random } = context;
   return {
     startPasswordChange: async (input) => {
-      const proven = await provePassword(context, input);
+      const proven = await authenticatePassword(context, input);
       if (proven.outcome !== 'right') return proven;
       const { account, secrets } = proven;
       const retryAfterSeconds = await limits.countPasswordChange(account.email);
       if (retryAfterSeconds > 0) return { outcome: 'too-many-guesses', retryAfterSeconds };
-      const keyFetchToken = await openKeyFetch(context, account, { secrets, wrapwrapKey: input.password.wrapwrapKey });
-      const passwordChangeToken = await openPasswordSet(context, account, { kind: 'passwordChangeToken' });
+      const keyFetchToken = await issueKeyFetchToken(context, account, {
+        secrets,
+        wrapwrapKey: input.password.wrapwrapKey,
+      });
+      const passwordChangeToken = await issuePasswordSetToken(context, account, { kind: 'passwordChangeToken' });
       return { outcome: 'started', keyFetchToken, passwordChangeToken, verified: account.verified };
     },
 
     finishPasswordChange: async (input) => {
-      const proven = await proveOneTimeToken(context, 'finishPasswordChange', {
+      const proven = await authenticateOneTimeToken(context, 'finishPasswordChange', {
         kind: 'passwordChangeToken',
         proof: input.proof,
         request: input.request,
@@ -55,7 +58,7 @@ export function createPasswordSet(context: CommandContext): PasswordSetCommands 
     },
 
     resetAccount: async (input) => {
-      const proven = await proveOneTimeToken(context, 'resetAccount', {
+      const proven = await authenticateOneTimeToken(context, 'resetAccount', {
         kind: 'accountResetToken',
         proof: input.proof,
         request: input.request,
@@ -90,7 +93,7 @@ async function setPassword(
 ) {
   const { store, keyring, now } = context;
   const { password } = input;
-  refuseWeakVerifier(context, password);
+  rejectWeakVerifier(context, password);
   const before = await sealedAccount(context, proven, input.request);
   if (before === undefined || before.generation !== token.generation) return undefined;
   // A reused salt would reveal the XOR of two wrapped keys.
@@ -108,18 +111,22 @@ async function setPassword(
     sealedSecrets: sealSecrets(secrets, { uid: before.uid, generation }, context),
   };
   const { keysChangedAt, verifierVersion, authSalt, sealedSecrets } = account;
-  const said = spellingOf(before, input);
+  const typedSpelling = spellingOf(before, input);
   // If the client sent no address, assume the spelling that was used to request the reset email.
-  const spelled =
-    said === undefined ? { spelling: token.payload ?? undefined } : { spelling: said, spellingGeneration: generation };
+  const spellingFields =
+    typedSpelling === undefined
+      ? { spelling: token.payload ?? undefined }
+      : { spelling: typedSpelling, spellingGeneration: generation };
   const set = await store.setPassword(before, {
     seenGeneration: before.generation,
-    password: { generation, keysChangedAt, verifierVersion, authSalt, sealedSecrets, ...spelled },
+    password: { generation, keysChangedAt, verifierVersion, authSalt, sealedSecrets, ...spellingFields },
     events: [passwordEvent(kind, account, now())],
   });
   if (set !== 'set') return undefined;
   const after = kind === 'reset' ? await verifyAfterReset(context, account) : account;
-  return after && { account: after, ended: await endPasswordSet(context, { account: after, secrets, input, device }) };
+  return (
+    after && { account: after, ended: await completePasswordSet(context, { account: after, secrets, input, device }) }
+  );
 }
 
 /**
@@ -131,11 +138,11 @@ async function verifyAfterReset(
   account: AccountRecord,
 ): Promise<AccountRecord | undefined> {
   if (account.verified) return account;
-  const marked = await store.markVerified(account, { unlock: true, events: provenEvents(account, now()) });
+  const marked = await store.markVerified(account, { unlock: true, events: verificationEvents(account, now()) });
   return marked === 'unknown-account' ? undefined : { ...account, verified: true };
 }
 
-async function endPasswordSet(
+async function completePasswordSet(
   context: CommandContext,
   {
     account,

@@ -24,7 +24,7 @@ import type { CommandContext } from './context.ts';
 
 const HAWK_ID = /^[0-9a-f]{64}$/;
 
-interface ProvenRoute {
+interface CommandRoute {
   readonly method: 'GET' | 'POST';
   readonly path: string;
   /** An alternative path for the same route. */
@@ -34,7 +34,7 @@ interface ProvenRoute {
 }
 
 /** The route that authorizes each command. A request signed for any other route is rejected. */
-const PROVEN_ROUTES = {
+const COMMAND_ROUTES = {
   verifyEmail: { method: 'POST', path: '/v1/recovery_email/verify_code' },
   resendVerifyCode: { method: 'POST', path: '/v1/recovery_email/resend_code' },
   destroySession: { method: 'POST', path: '/v1/session/destroy' },
@@ -52,8 +52,8 @@ const PROVEN_ROUTES = {
   resetAccount: { method: 'POST', path: '/v1/account/reset' },
   fetchKeys: { method: 'GET', path: '/v1/account/keys' },
   measureSyncData: { method: 'GET', path: '/v1/account/sync_data' },
-} as const satisfies Partial<Record<CommandName, ProvenRoute>>;
-type ProvenCommand = keyof typeof PROVEN_ROUTES;
+} as const satisfies Partial<Record<CommandName, CommandRoute>>;
+type AuthenticatedCommand = keyof typeof COMMAND_ROUTES;
 
 /** A client's signed request and its source IP address. */
 interface SignedRequest {
@@ -67,52 +67,52 @@ interface SignedRequest {
  * @returns undefined if the signature is malformed, invalid or for another route, or if the session is expired or
  * revoked.
  */
-export async function proveSession(
+export async function authenticateSession(
   context: CommandContext,
-  command: ProvenCommand | 'touchSession',
+  command: AuthenticatedCommand | 'touchSession',
   { proof, request }: SignedRequest,
 ): Promise<LiveToken<SessionRecord> | undefined> {
   const { store, now, sessionIdleMs } = context;
   const bearer = refreshTokenInHeader(proof.authorization);
   if (bearer !== undefined) {
-    if (command !== 'touchSession' && !isProvenRoute(context, { command, proof, isRefreshToken: true }))
+    if (command !== 'touchSession' && !matchesCommandRoute(context, { command, proof, isRefreshToken: true }))
       return undefined;
     const found = await store.sessionWithAccount(bearer, request);
     if (found !== undefined) auditAccount(found.token.uid);
-    const judge = command === 'touchSession' ? liveRefreshToken : liveDeviceToken;
-    return judge(found, { now: now(), idleMsMax: sessionIdleMs });
+    const validate = command === 'touchSession' ? liveRefreshToken : liveDeviceToken;
+    return validate(found, { now: now(), idleMsMax: sessionIdleMs });
   }
-  return prove(context, command, proof, async (storedId) =>
+  return authenticateHawk(context, command, proof, async (storedId) =>
     liveSession(await store.sessionWithAccount(storedId, request), { now: now(), idleMsMax: sessionIdleMs }),
   );
 }
 
-function isProvenRoute(
+function matchesCommandRoute(
   { publicUrl }: CommandContext,
-  { command, proof, isRefreshToken }: { command: ProvenCommand; proof: HawkProof; isRefreshToken: boolean },
+  { command, proof, isRefreshToken }: { command: AuthenticatedCommand; proof: HawkProof; isRefreshToken: boolean },
 ): boolean {
-  const route: ProvenRoute = PROVEN_ROUTES[command];
+  const route: CommandRoute = COMMAND_ROUTES[command];
   const prefix = pathPrefixOf(publicUrl);
   const [path] = proof.path.split('?', 1);
   const isPath = path === prefix + route.path || (route.alias !== undefined && path === prefix + route.alias);
   return isPath && proof.method === route.method && (!isRefreshToken || route.takesRefreshToken === true);
 }
 
-/** Like {@link proveSession}, for one-time tokens. */
-export async function proveOneTimeToken(
+/** Like {@link authenticateSession}, for one-time tokens. */
+export async function authenticateOneTimeToken(
   context: CommandContext,
-  command: ProvenCommand,
+  command: AuthenticatedCommand,
   { kind, proof, request }: SignedRequest & { kind: OneTimeTokenKind },
 ): Promise<(LiveToken<OneTimeTokenRecord> & { tokenId: string }) | undefined> {
   const { store, now } = context;
-  return prove(context, command, proof, async (storedId) =>
+  return authenticateHawk(context, command, proof, async (storedId) =>
     liveOneTimeToken(await store.oneTimeTokenWithAccount(kind, storedId, request), { now: now() }),
   );
 }
 
-async function prove<Live extends { token: { uid: string; sealedHawkKey: string } }>(
+async function authenticateHawk<Live extends { token: { uid: string; sealedHawkKey: string } }>(
   context: CommandContext,
-  command: ProvenCommand | 'touchSession',
+  command: AuthenticatedCommand | 'touchSession',
   proof: HawkProof,
   find: (storedId: string) => Promise<Live | undefined>,
 ): Promise<(Live & { tokenId: string }) | undefined> {
@@ -120,13 +120,13 @@ async function prove<Live extends { token: { uid: string; sealedHawkKey: string 
   const header = parseHawkHeader(authorization);
   const tokenId = header?.id.toLowerCase();
   if (header === undefined || tokenId === undefined || !HAWK_ID.test(tokenId)) return undefined;
-  if (command !== 'touchSession' && !isProvenRoute(context, { command, proof, isRefreshToken: false }))
+  if (command !== 'touchSession' && !matchesCommandRoute(context, { command, proof, isRefreshToken: false }))
     return undefined;
   const found = await find(storedTokenId(tokenId));
   if (found === undefined) return undefined;
   auditAccount(found.token.uid);
-  const own = new URL(context.publicUrl);
-  const request = { method, resource: path, host: own.hostname, port: portOf(own) };
+  const url = new URL(context.publicUrl);
+  const request = { method, resource: path, host: url.hostname, port: portOf(url) };
   try {
     const key = openHawkKey(found.token.sealedHawkKey, tokenId);
     return verifyHawkMac(key, header, request) ? { ...found, tokenId } : undefined;

@@ -6,7 +6,7 @@
  */
 
 import { attachedEntries, holderOf, holdersOf } from '../../oauth/holders.ts';
-import { eachOf } from '../../platform/each-of.ts';
+import { forEachConcurrent } from '../../platform/each-of.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import type { LiveToken } from '../../storage/live-tokens.ts';
 import type { AccountKey } from '../../storage/ports.ts';
@@ -94,7 +94,7 @@ export function revoke(
   { store, now }: Revoker,
   credentials: readonly Pick<SessionRecord, 'storedId'>[],
 ): Promise<void> {
-  return eachOf(credentials, { atOnce: REVOCATIONS_AT_ONCE }, ({ storedId }) =>
+  return forEachConcurrent(credentials, { atOnce: REVOCATIONS_AT_ONCE }, ({ storedId }) =>
     store.killSession(storedId, { deadAt: now() }),
   );
 }

@@ -11,16 +11,19 @@ import type { Requester } from '../../storage/ports.ts';
 import type { SealedAccountRecord } from '../../storage/records.ts';
 import type { CommandContext } from './context.ts';
 
-interface Typed {
+interface SignInAttempt {
   /** Undefined if the request came from an older webhead. */
   readonly typedEmail?: string | undefined;
   readonly request: Requester;
 }
 
 /** Returns the typed address if it normalizes to the account's address. */
-export function spellingOf({ email }: Pick<SealedAccountRecord, 'email'>, { typedEmail }: Pick<Typed, 'typedEmail'>) {
-  const isIts = typedEmail !== undefined && normalizeEmail(typedEmail) === normalizeEmail(email);
-  return isIts ? typedEmail : undefined;
+export function spellingOf(
+  { email }: Pick<SealedAccountRecord, 'email'>,
+  { typedEmail }: Pick<SignInAttempt, 'typedEmail'>,
+) {
+  const matches = typedEmail !== undefined && normalizeEmail(typedEmail) === normalizeEmail(email);
+  return matches ? typedEmail : undefined;
 }
 
 /**
@@ -30,9 +33,9 @@ export function spellingOf({ email }: Pick<SealedAccountRecord, 'email'>, { type
 export async function rememberSpelling(
   { store, limits, log }: CommandContext,
   account: SealedAccountRecord,
-  evidence: Typed,
+  attempt: SignInAttempt,
 ): Promise<void> {
-  const spelling = spellingOf(account, evidence);
+  const spelling = spellingOf(account, attempt);
   if (spelling === undefined) return;
   const { email, generation } = account;
   const [likeliest, ...others] = likelySpellings(account);
@@ -42,7 +45,7 @@ export async function rememberSpelling(
     store.rememberSpelling(account, { generation, spelling }).catch((error: unknown) => {
       if (!(error instanceof StoreUnavailable)) log.error({ err: error }, 'failed to store the email spelling');
     });
-  const { clientAddress } = evidence.request;
+  const { clientAddress } = attempt.request;
   try {
     if (await limits.takeSpellingHint({ clientAddress, spelling }))
       await limits.forgiveFailure({ clientAddress, email });
@@ -56,13 +59,13 @@ export async function rememberSpelling(
 export async function spellingToTry(
   { limits }: CommandContext,
   account: SealedAccountRecord,
-  evidence: Typed,
+  attempt: SignInAttempt,
 ): Promise<string | null> {
-  const typed = spellingOf(account, evidence);
+  const typed = spellingOf(account, attempt);
   const likely = likelySpellings(account);
   const spelling = likely.find((one) => one !== typed);
   if (typed === undefined || spelling === undefined) return null;
-  const { clientAddress } = evidence.request;
+  const { clientAddress } = attempt.request;
   // With two candidate spellings, a client that follows every hint would otherwise alternate forever.
   if (likely.includes(typed) && (await limits.takeSpellingHint({ clientAddress, spelling: typed }))) return null;
   await limits.recordSpellingHint({ clientAddress, spelling });

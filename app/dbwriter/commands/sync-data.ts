@@ -1,9 +1,9 @@
 /** Commands that measure and delete an account's Firefox Sync data. */
 
 import type { AccountWriter } from '../../storage/commands/table.ts';
-import { provePassword } from './account-secrets.ts';
+import { authenticatePassword } from './account-secrets.ts';
 import type { CommandContext } from './context.ts';
-import { proveSession } from './proofs.ts';
+import { authenticateSession } from './proofs.ts';
 
 export function createSyncDataCommands(
   context: CommandContext,
@@ -11,15 +11,15 @@ export function createSyncDataCommands(
   const { syncData } = context;
   return {
     measureSyncData: async (signed) => {
-      const proven = await proveSession(context, 'measureSyncData', signed);
-      if (proven === undefined) return { outcome: 'invalid-token' };
-      const collections = await syncData?.measure(proven.account.uid);
+      const auth = await authenticateSession(context, 'measureSyncData', signed);
+      if (auth === undefined) return { outcome: 'invalid-token' };
+      const collections = await syncData?.measure(auth.account.uid);
       return collections === undefined ? { outcome: 'elsewhere' } : { outcome: 'measured', collections };
     },
     deleteSyncData: async (input) => {
-      const proven = await provePassword(context, input);
-      if (proven.outcome !== 'right') return proven;
-      const isDeleted = await syncData?.delete(proven.account.uid);
+      const auth = await authenticatePassword(context, input);
+      if (auth.outcome !== 'right') return auth;
+      const isDeleted = await syncData?.delete(auth.account.uid);
       return { outcome: isDeleted === true ? 'deleted' : 'elsewhere' };
     },
   };

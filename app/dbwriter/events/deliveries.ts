@@ -1,15 +1,15 @@
 /** Delivery targets for account events: the assignment tables in the same store, or an SNS topic. */
 
-import { type CredentialSteps, endCredentials } from '../../storage/end-credentials.ts';
+import { type CredentialOperations, revokeServiceCredentials } from '../../storage/end-credentials.ts';
 import type { StoredAccountEvent } from '../../storage/records.ts';
 import type { Deliver } from './relay.ts';
 
-const PUBLISH_MS_MAX = 10_000;
+const PUBLISH_TIMEOUT_MS = 10_000;
 
 /** Revokes outdated credentials directly in the store. */
-export function deliverToAssignments(store: CredentialSteps, accountsHost: string): Deliver {
+export function deliverToAssignments(store: CredentialOperations, accountsHost: string): Deliver {
   return async (events) => {
-    for (const event of events) await endCredentials(store, event, accountsHost);
+    for (const event of events) await revokeServiceCredentials(store, event, accountsHost);
   };
 }
 
@@ -24,7 +24,7 @@ export async function deliverToTopic(topicArn: string, accountsHost: string): Pr
       Message: messageOf(event, accountsHost),
     }));
     const publish = new PublishBatchCommand({ TopicArn: topicArn, PublishBatchRequestEntries });
-    const { Failed = [] } = await client.send(publish, { abortSignal: AbortSignal.timeout(PUBLISH_MS_MAX) });
+    const { Failed = [] } = await client.send(publish, { abortSignal: AbortSignal.timeout(PUBLISH_TIMEOUT_MS) });
     if (Failed.length > 0)
       throw new Error(`SNS rejected ${Failed.length} of ${events.length} events: ${Failed[0]?.Message}`);
   };

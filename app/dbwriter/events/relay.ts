@@ -7,7 +7,7 @@ import { randomUUID } from 'node:crypto';
 import type { Log } from '../../platform/log.ts';
 import type { AccountStore } from '../../storage/ports.ts';
 import type { StoredAccountEvent } from '../../storage/records.ts';
-import { startRegularWork } from '../regular-work.ts';
+import { startPeriodicTask } from '../regular-work.ts';
 
 /** Delivers up to ten events in order, at least once. Rejects if any of them may not have been delivered. */
 export type Deliver = (events: readonly StoredAccountEvent[]) => Promise<void>;
@@ -26,36 +26,36 @@ export interface EventRelayOptions {
 }
 
 const READER = 'services';
-const EVERY_MS = 2000;
+const POLL_INTERVAL_MS = 2000;
 /** The SNS batch limit. One batch is delivered long before the lease expires. */
-const EVENTS_AT_ONCE = 10;
+const BATCH_SIZE = 10;
 /** When the lease expires, another dbwriter takes over and redelivers from the last stored cursor. */
-const HELD_MS = 15_000;
+const LEASE_MS = 15_000;
 
 /** Starts the relay. Safe to run on several dbwriters. @returns a stop function that waits for the current delivery. */
 export function startEventRelay(options: EventRelayOptions): () => Promise<void> {
-  const { store, deliver, reader = READER, onCaughtUp, now, log, everyMs = EVERY_MS } = options;
+  const { store, deliver, reader = READER, onCaughtUp, now, log, everyMs = POLL_INTERVAL_MS } = options;
   const holder = randomUUID();
 
   /** @returns whether there may be more events. */
   const relayOnce = async (): Promise<boolean> => {
-    const held = () => ({ holder, now: now(), heldUntil: now() + HELD_MS });
-    const turn = await store.takeFeed(reader, { ...held(), cursor: undefined });
-    if (turn === undefined) return false;
-    const events = await store.eventsAfter(turn.cursor, EVENTS_AT_ONCE);
+    const leaseRequest = () => ({ holder, now: now(), heldUntil: now() + LEASE_MS });
+    const lease = await store.takeFeed(reader, { ...leaseRequest(), cursor: undefined });
+    if (lease === undefined) return false;
+    const events = await store.eventsAfter(lease.cursor, BATCH_SIZE);
     if (events.length > 0) {
       await deliver(events);
-      await store.takeFeed(reader, { ...held(), cursor: events.at(-1)?.cursor });
+      await store.takeFeed(reader, { ...leaseRequest(), cursor: events.at(-1)?.cursor });
     }
-    if (events.length < EVENTS_AT_ONCE) await onCaughtUp?.();
-    return events.length === EVENTS_AT_ONCE;
+    if (events.length < BATCH_SIZE) await onCaughtUp?.();
+    return events.length === BATCH_SIZE;
   };
-  return startRegularWork({
+  return startPeriodicTask({
     everyMs,
     work: async (signal) => {
       while (!signal.aborted && (await relayOnce()));
     },
-    fault: `failed to deliver account events to the ${reader}: will retry`,
+    errorMessage: `failed to deliver account events to the ${reader}: will retry`,
     log,
   });
 }

@@ -3,7 +3,7 @@
 import { normalizeEmail } from '../../accounts/email-address.ts';
 import { clientNetwork } from '../../platform/addresses.ts';
 import { createSiteOf } from '../../platform/client-sites.ts';
-import { accountOfAddress } from '../../storage/account-of-address.ts';
+import { findAccountByAddress } from '../../storage/account-of-address.ts';
 import type { CommandInput, CommandOutcome } from '../../storage/commands/table.ts';
 import type { AccountStore } from '../../storage/ports.ts';
 import type { LimitRecord } from '../../storage/records.ts';
@@ -12,10 +12,10 @@ import { createMailAllowances, type LimitedMail, type MailAllowance } from './ma
 import { createPasswordLimits, type PasswordLimits } from './password-limits.ts';
 import {
   BAN_MS,
-  BY_HAND_RULE,
   blockedSeconds,
   countHit,
   MAIL_OF_ACTION,
+  MANUAL_ACTION_RULE,
   OWNER_ACTIONS,
   PASSWORD_ACTIONS,
   REPLACEMENT_RULE,
@@ -84,7 +84,7 @@ export function createLimits(options: LimitsOptions): Limits {
     if (email === undefined) return;
     const normalized = normalizeEmail(email);
     yield blockOf('email', read(keyOf('ban-email', normalized)));
-    if (OWNER_ACTIONS.has(action)) yield blockOf('email', hit(keyOf(action, normalized), BY_HAND_RULE));
+    if (OWNER_ACTIONS.has(action)) yield blockOf('email', hit(keyOf(action, normalized), MANUAL_ACTION_RULE));
     if (PASSWORD_ACTIONS.has(action))
       yield passwordLimits
         .guessDelay({ clientAddress, email })
@@ -97,7 +97,7 @@ export function createLimits(options: LimitsOptions): Limits {
   const accountLimit = async (action: LimitedRequest['action'], email: string): Promise<LimitRecord | undefined> => {
     const kind = MAIL_OF_ACTION[action];
     if (kind === undefined && !UNVERIFIED_CHANGE_ACTIONS.has(action)) return undefined;
-    const account = await accountOfAddress(store, email, 'unconfirmed');
+    const account = await findAccountByAddress(store, email, 'unconfirmed');
     if (account === undefined) return undefined;
     const normalized = normalizeEmail(email);
     if (kind === undefined)
@@ -140,10 +140,10 @@ export function createLimits(options: LimitsOptions): Limits {
       if (!enabled) return { release: async () => undefined };
       const allowance = await mailAllowances.take(mail);
       if (allowance === undefined) return undefined;
-      const release = async (ended: { hasLeft: boolean }) => {
-        await allowance.release(ended);
+      const release = async (result: { hasLeft: boolean }) => {
+        await allowance.release(result);
         // Emails that are never sent use no allowance, so requests for them are limited here.
-        if (!ended.hasLeft) await hit(keyOf('mail-unsent', normalizeEmail(mail.to)), BY_HAND_RULE);
+        if (!result.hasLeft) await hit(keyOf('mail-unsent', normalizeEmail(mail.to)), MANUAL_ACTION_RULE);
       };
       return { release };
     },

@@ -21,7 +21,7 @@ export interface LimitedMail extends Pick<Mail, 'to' | 'kind'> {
 
 export interface MailAllowance {
   /** Call once, after the send attempt succeeds or fails. */
-  release(ended: { readonly hasLeft: boolean }): Promise<void>;
+  release(result: { readonly hasLeft: boolean }): Promise<void>;
 }
 
 export function createMailAllowances({ counters, now }: { readonly counters: Counters; readonly now: () => number }) {

@@ -11,14 +11,14 @@ import {
   blockedSeconds,
   countHit,
   type LimitRule,
+  LOCKOUT_IDLE_RESET_MS,
   LOCKOUT_RULE,
-  LOCKOUT_SILENCE_MS,
   PASSWORD_CHANGE_RULE,
   RECOVERY_LOCKOUT_RULE,
   RECOVERY_MS,
   SITE_FAILURES_RULE,
   SPELLING_HINT_MS,
-  takeBackHit,
+  undoHit,
   withOneMore,
 } from './rules.ts';
 
@@ -128,7 +128,7 @@ export function createPasswordLimits(options: PasswordLimitsOptions): PasswordLi
       const rule = withHint(isRecovering ? RECOVERY_LOCKOUT_RULE : LOCKOUT_RULE);
       const failures = await change(ofAccount, (record) => ({
         ...countHit(record, { rule, now: now() }),
-        expiresAt: now() + LOCKOUT_SILENCE_MS,
+        expiresAt: now() + LOCKOUT_IDLE_RESET_MS,
       }));
       for (const key of ofSite) await hit(key, withHint(SITE_FAILURES_RULE));
       return { lock: lockout && !isRecovering && (failures?.hits ?? 0) > rule.hitsMax };
@@ -137,7 +137,7 @@ export function createPasswordLimits(options: PasswordLimitsOptions): PasswordLi
     forgiveFailure: async (guess) => {
       if (!enabled) return;
       const { ofPair, ofAccount, ofSite } = keysOf(guess);
-      for (const key of [ofPair, ofAccount, ...ofSite]) await change(key, (record) => takeBackHit(record, now()));
+      for (const key of [ofPair, ofAccount, ...ofSite]) await change(key, (record) => undoHit(record, now()));
     },
 
     countPasswordChange: async (email) =>

@@ -18,7 +18,7 @@ const perQuarterHour = (hitsMax: number): LimitRule => ({ hitsMax, windowMs: 15 
 
 export const STATUS_RULE = perQuarterHour(5);
 /** Far above manual use. These actions need a bound because each stores a row until it expires. */
-export const BY_HAND_RULE = perQuarterHour(100);
+export const MANUAL_ACTION_RULE = perQuarterHour(100);
 /** Counted after the attempt, so the third failure blocks the next attempt. */
 export const BAD_LOGIN_RULE = perQuarterHour(2);
 /** Wrong passwords from one site across all accounts. The 100th failure blocks the next attempt. */
@@ -34,11 +34,11 @@ export const PASSWORD_CHANGE_RULE = perQuarterHour(5);
  */
 export const LOCKOUT_RULE: LimitRule = { hitsMax: 20, windowMs: 3 * HOUR_MS, blockMs: 0 };
 /** The lockout counter resets after this long without a failure. */
-export const LOCKOUT_SILENCE_MS = 15 * MINUTE_MS;
+export const LOCKOUT_IDLE_RESET_MS = 15 * MINUTE_MS;
 /** After an unlock or a reset, the account is not locked again for this long. */
 export const RECOVERY_MS = HOUR_MS;
 /** A temporary block that applies instead of the lock during the recovery period. */
-export const RECOVERY_LOCKOUT_RULE: LimitRule = { ...LOCKOUT_RULE, blockMs: LOCKOUT_SILENCE_MS };
+export const RECOVERY_LOCKOUT_RULE: LimitRule = { ...LOCKOUT_RULE, blockMs: LOCKOUT_IDLE_RESET_MS };
 /** How long a spelling hint is remembered. Clients retry immediately, but a busy service may delay the retry. */
 export const SPELLING_HINT_MS = 5 * MINUTE_MS;
 export const BAN_MS = 24 * HOUR_MS;
@@ -98,7 +98,7 @@ export function withOneMore(rule: LimitRule): LimitRule {
 }
 
 /** Undoes one hit. Does not lift an active block. */
-export function takeBackHit(record: LimitRecord | undefined, now: number): LimitRecord | undefined {
+export function undoHit(record: LimitRecord | undefined, now: number): LimitRecord | undefined {
   if (record === undefined || record.blockedUntil > now) return record;
   return record.hits > 1 ? { ...record, hits: record.hits - 1 } : undefined;
 }

@@ -9,7 +9,7 @@ import { MAIL_LIFETIME_MS } from '../../accounts/lifetimes.ts';
 import { openWithKeyring, type RandomBytes, type SealingKeyring, sealWithKeyring } from '../../accounts/sealing.ts';
 import type { Mail } from '../../mail/mail.ts';
 import { type Mailer, MailFailed } from '../../mail/mailer.ts';
-import { figures } from '../../platform/figures.ts';
+import { processMetrics } from '../../platform/figures.ts';
 import type { Log } from '../../platform/log.ts';
 import { currentRequestId, withRequestId } from '../../platform/request-id.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
@@ -21,15 +21,15 @@ import type { MailAllowance } from '../limits/mail-allowances.ts';
 import { createSerialRunner } from '../serial-runner.ts';
 
 /** Far more than users would request during a one-day mail server outage. */
-const MAILS_WAITING_MAX = 10_000;
+const MAX_QUEUE_SIZE = 10_000;
 const ID_BYTES = 16;
 /** After this long, a slow send stops blocking later emails to the same recipient. */
 const SLOW_MS = 2000;
 /** How long shutdown waits for in-flight sends. Unsent emails stay queued. */
-const STOP_MS_MAX = 5000;
+const STOP_TIMEOUT_MS = 5000;
 
 /** Emails that anyone can trigger, and that therefore need an allowance. */
-const LIMITED: readonly Mail['kind'][] = ['verify-email', 'reset-password', 'unlock-account'];
+const RATE_LIMITED_KINDS: readonly Mail['kind'][] = ['verify-email', 'reset-password', 'unlock-account'];
 
 /** The queue is full. */
 export class MailUnavailable extends Error {
@@ -89,12 +89,12 @@ interface Attempt {
 export function createMailQueue(options: MailQueueOptions): MailQueue {
   const { store, mailer, keyring, limits, now, random, log } = options;
   /** In-flight sends by email id. */
-  const trying = new Map<Hex, Promise<MailAttemptOutcome>>();
-  const endGauge = figures.gauge('mails.inFlight', () => trying.size);
+  const inFlight = new Map<Hex, Promise<MailAttemptOutcome>>();
+  const removeGauge = processMetrics.gauge('mails.inFlight', () => inFlight.size);
 
   const runSerially = createSerialRunner();
   /** Sends emails to the same recipient in request order, which clients rely on to identify them. */
-  const sendInTurn = async (mail: Mail, id: Hex): Promise<void> => {
+  const sendInOrder = async (mail: Mail, id: Hex): Promise<void> => {
     let sent = Promise.resolve();
     await runSerially(mail.to, () => {
       sent = mailer.send(mail, id);
@@ -104,7 +104,7 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
   };
   const send = async (queued: QueuedMail, mail: Mail, { isKept }: { isKept: boolean }): Promise<MailAttemptOutcome> => {
     try {
-      await sendInTurn(mail, queued.id);
+      await sendInOrder(mail, queued.id);
     } catch (error) {
       if (!(error instanceof MailFailed)) throw error;
       const isLast = !isKept || error.fault === 'address';
@@ -128,7 +128,7 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
    * be the cause.
    */
   const allowanceFor = async (mail: Mail, generation: number): Promise<MailAllowance | undefined> => {
-    if (!LIMITED.includes(mail.kind)) return { release: async () => undefined };
+    if (!RATE_LIMITED_KINDS.includes(mail.kind)) return { release: async () => undefined };
     return limits.takeMailAllowance({ to: mail.to, kind: mail.kind, generation }).catch((error: unknown) => {
       if (!(error instanceof StoreUnavailable)) throw error;
       return undefined;
@@ -140,25 +140,25 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
         log.error({ err: error, mail: mail.kind, uid: queued.uid }, 'unexpected error while sending email');
         return 'failed';
       })
-      .then(async (ended) => {
-        figures.count(`mails.${ended}`);
-        await allowance.release({ hasLeft: ended === 'left' }).catch((error: unknown) => {
+      .then(async (outcome) => {
+        processMetrics.count(`mails.${outcome}`);
+        await allowance.release({ hasLeft: outcome === 'left' }).catch((error: unknown) => {
           if (!(error instanceof StoreUnavailable)) log.error({ err: error }, 'failed to update the email allowance');
         });
-        return ended;
+        return outcome;
       })
-      .finally(() => trying.delete(queued.id));
-    trying.set(queued.id, tried);
+      .finally(() => inFlight.delete(queued.id));
+    inFlight.set(queued.id, tried);
     return tried;
   };
 
-  const tryWaiting = async (queued: QueuedMail): Promise<MailAttemptOutcome> => {
+  const retryQueued = async (queued: QueuedMail): Promise<MailAttemptOutcome> => {
     const content = JSON.parse(
       openWithKeyring(queued.sealed, { keyring, context: purposeOf(queued.id) }).toString(),
     ) as Content;
-    return withRequestId(content.requestId, () => tryUnlessNeedless(queued, content));
+    return withRequestId(content.requestId, () => retryUnlessObsolete(queued, content));
   };
-  const tryUnlessNeedless = async (queued: QueuedMail, { mail, ...rest }: Content): Promise<MailAttemptOutcome> => {
+  const retryUnlessObsolete = async (queued: QueuedMail, { mail, ...rest }: Content): Promise<MailAttemptOutcome> => {
     const account = await store.accountByUid(queued.uid, { clientAddress: 'mails' });
     if (now() >= rest.goodUntil || !isNeeded(mail, { ...rest, account })) {
       await store.endMail(queued);
@@ -180,21 +180,21 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
       };
       const sealed = sealWithKeyring(Buffer.from(JSON.stringify(content)), { keyring, random, context: purposeOf(id) });
       const queued = { id, uid, kind: mail.kind, sealed, takenAt };
-      const dropped = await store.addMail(queued, { waitingMax: MAILS_WAITING_MAX });
+      const dropped = await store.addMail(queued, { waitingMax: MAX_QUEUE_SIZE });
       if (dropped !== undefined)
         log.warn({ mail: dropped.kind, uid: dropped.uid }, 'email queue is full: one email will not be retried');
       const isKept = dropped?.id !== id;
       const allowance = await allowanceFor(mail, generation);
       // Make the first attempt even if the queue is full, so that a backlog does not block new emails.
       if (allowance !== undefined) void attempt(queued, mail, { allowance, isKept });
-      else if (!isKept) throw new MailUnavailable(`the email queue is full (${MAILS_WAITING_MAX} emails)`);
+      else if (!isKept) throw new MailUnavailable(`the email queue is full (${MAX_QUEUE_SIZE} emails)`);
     },
 
     tryAgain: async (queued) => {
-      const current = trying.get(queued.id);
+      const current = inFlight.get(queued.id);
       if (current !== undefined) return current;
       try {
-        return await tryWaiting(queued);
+        return await retryQueued(queued);
       } catch (error) {
         log.warn({ err: error, mail: queued.kind, uid: queued.uid }, 'failed to retry a queued email');
         return 'failed';
@@ -202,8 +202,8 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
     },
 
     stop: async () => {
-      endGauge();
-      await Promise.race([Promise.all(trying.values()), wait(STOP_MS_MAX, undefined, { ref: false })]);
+      removeGauge();
+      await Promise.race([Promise.all(inFlight.values()), wait(STOP_TIMEOUT_MS, undefined, { ref: false })]);
     },
   };
 }

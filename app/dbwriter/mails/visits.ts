@@ -8,7 +8,7 @@ import { MAIL_LIFETIME_MS } from '../../accounts/lifetimes.ts';
 import type { Log } from '../../platform/log.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import type { AccountStore } from '../../storage/ports.ts';
-import { startRegularWork } from '../regular-work.ts';
+import { startPeriodicTask } from '../regular-work.ts';
 import type { MailQueue } from './queue.ts';
 
 const MINUTE_MS = 60_000;
@@ -16,19 +16,19 @@ const MINUTE_MS = 60_000;
  * Ages at which an email is retried, in minutes. They double, so an email is delayed by at most twice the length of the
  * outage.
  */
-const AGES = [5, 10, 20, 40, 80, 160, 320, 640, 1280, 2560, 5120];
+const RETRY_AGES_MINUTES = [5, 10, 20, 40, 80, 160, 320, 640, 1280, 2560, 5120];
 const AGE_MAX = MAIL_LIFETIME_MS / MINUTE_MS;
 
 const READER = 'mails';
-const EVERY_MS = 60_000;
-const MAILS_AT_ONCE = 10;
+const POLL_INTERVAL_MS = 60_000;
+const BATCH_SIZE = 10;
 /**
  * After this many consecutive server failures, the mail server is considered down and the remaining emails wait for
  * their next retry.
  */
-const AWAY_MAX = 20;
+const MAX_SERVER_FAILURES = 20;
 /** Longer than a send can take. When the lease expires, another dbwriter takes over. */
-const HELD_MS = 240_000;
+const LEASE_MS = 240_000;
 
 /**
  * Returns the buckets that became due for a retry between `after` and `until`, oldest first. All values are minutes
@@ -38,11 +38,12 @@ const HELD_MS = 240_000;
 export function dueMinutes({ after, until }: { after: number; until: number }): readonly number[] {
   const due = new Set<number>();
   const missed = Math.min(until - after, AGE_MAX);
-  for (const age of AGES) for (let minute = 0; minute < missed; minute += 1) due.add(until - age - minute);
+  for (const age of RETRY_AGES_MINUTES)
+    for (let minute = 0; minute < missed; minute += 1) due.add(until - age - minute);
   return [...due].sort((one, other) => one - other);
 }
 
-interface MailVisitsOptions {
+interface MailRetryOptions {
   readonly store: Pick<AccountStore, 'takeFeed' | 'waitingMails'>;
   readonly queue: Pick<MailQueue, 'tryAgain'>;
   readonly now: () => number;
@@ -55,50 +56,50 @@ interface MailVisitsOptions {
  * Starts the retry loop. Safe to run on several dbwriters. @returns a stop function. It does not wait for in-flight
  * sends, which the queue awaits.
  */
-export function startMailVisits({
+export function startMailRetries({
   store,
   queue,
   now,
   log,
-  everyMs = EVERY_MS,
-}: MailVisitsOptions): () => Promise<void> {
+  everyMs = POLL_INTERVAL_MS,
+}: MailRetryOptions): () => Promise<void> {
   const holder = randomUUID();
-  const takeTurn = (cursor?: number) =>
-    store.takeFeed(READER, { holder, now: now(), heldUntil: now() + HELD_MS, cursor: cursor?.toString() });
+  const acquireLease = (cursor?: number) =>
+    store.takeFeed(READER, { holder, now: now(), heldUntil: now() + LEASE_MS, cursor: cursor?.toString() });
 
   /**
    * Renews the lease, unless shutdown has already released it. @throws StoreUnavailable if another dbwriter holds it
    */
-  const keepTurn = async (signal: AbortSignal): Promise<void> => {
-    if (!signal.aborted && (await takeTurn()) === undefined)
+  const renewLease = async (signal: AbortSignal): Promise<void> => {
+    if (!signal.aborted && (await acquireLease()) === undefined)
       throw new StoreUnavailable('another dbwriter holds the lease');
   };
   /** @param round `away` counts consecutive mail server failures */
-  const visitMinute = async (minute: number, round: { away: number; readonly signal: AbortSignal }): Promise<void> => {
-    for (let after = ''; !round.signal.aborted && round.away < AWAY_MAX; ) {
-      const mails = await store.waitingMails(minute, { after, limit: MAILS_AT_ONCE });
+  const retryBucket = async (minute: number, round: { away: number; readonly signal: AbortSignal }): Promise<void> => {
+    for (let after = ''; !round.signal.aborted && round.away < MAX_SERVER_FAILURES; ) {
+      const mails = await store.waitingMails(minute, { after, limit: BATCH_SIZE });
       if (mails.length === 0) return;
       const tried = await Promise.all(mails.map((mail) => queue.tryAgain(mail)));
       const isServing = tried.includes('left') || tried.includes('failed');
       round.away = isServing ? 0 : round.away + tried.filter((one) => one === 'away').length;
-      await keepTurn(round.signal);
+      await renewLease(round.signal);
       after = mails.at(-1)?.id ?? '';
     }
   };
-  const visit = async (signal: AbortSignal): Promise<void> => {
+  const retryDue = async (signal: AbortSignal): Promise<void> => {
     const until = Math.floor(now() / MINUTE_MS);
-    const turn = await takeTurn();
-    if (turn === undefined) return;
-    const after = turn.cursor === undefined ? until - 1 : Number(turn.cursor);
+    const lease = await acquireLease();
+    if (lease === undefined) return;
+    const after = lease.cursor === undefined ? until - 1 : Number(lease.cursor);
     const round = { away: 0, signal };
-    for (const minute of dueMinutes({ after, until })) await visitMinute(minute, round);
-    if (!signal.aborted) await takeTurn(until);
+    for (const minute of dueMinutes({ after, until })) await retryBucket(minute, round);
+    if (!signal.aborted) await acquireLease(until);
   };
 
-  const stop = startRegularWork({
+  const stop = startPeriodicTask({
     everyMs,
-    work: visit,
-    fault: 'failed to process the email queue: will retry',
+    work: retryDue,
+    errorMessage: 'failed to process the email queue: will retry',
     log,
   });
   return async () => {

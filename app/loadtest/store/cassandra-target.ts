@@ -2,9 +2,9 @@
 
 import { readRow } from '../../storage/cassandra/claims.ts';
 import * as columns from '../../storage/cassandra/columns.ts';
-import { DEAD_SECONDS, NO_EXPIRY_SECONDS, SESSION_SECONDS } from '../../storage/cassandra/lifetimes.ts';
+import { NO_EXPIRY_SECONDS, REVOCATION_SECONDS, SESSION_SECONDS } from '../../storage/cassandra/lifetimes.ts';
 import { inserted, namesOf } from '../../storage/cassandra/mapping.ts';
-import type { NamedValues, RingClient } from '../../storage/cassandra/ring-client.ts';
+import type { CassandraClient, NamedValues } from '../../storage/cassandra/ring-client.ts';
 import { DEVICE_OF_SESSION, STATEMENTS } from '../../storage/cassandra/statements.ts';
 import type { SeededRecords, SeedTarget } from './seed.ts';
 
@@ -22,7 +22,7 @@ const INSERT_SESSION = insertInto('picl.sessions', [...namesOf(columns.SESSION),
 const INSERT_ATTACHMENT = insertInto('picl.session_devices', ['session_stored_id', 'uid', ...DEVICE_OF_SESSION]);
 
 /** Closing the target closes the client. */
-export function createCassandraTarget(client: RingClient): SeedTarget {
+export function createCassandraTarget(client: CassandraClient): SeedTarget {
   // EACH_QUORUM: every region has an account before it counts as seeded, and the slowest region sets the pace.
   const write = (cql: string, values: NamedValues, seconds: number): Promise<void> =>
     client.write(cql, { written_at: WRITTEN_AT, ...values, seconds }, { confirmed: 'each-quorum' });
@@ -43,7 +43,7 @@ export function createCassandraTarget(client: RingClient): SeedTarget {
       write(INSERT_SESSION, row, SESSION_SECONDS),
       write(STATEMENTS.writeAccountSession, { ...row, written: true }, SESSION_SECONDS),
       write(STATEMENTS.writeDevice, columns.deviceValues(device), SESSION_SECONDS),
-      write(INSERT_ATTACHMENT, { ...row, ...attachment }, DEAD_SECONDS),
+      write(INSERT_ATTACHMENT, { ...row, ...attachment }, REVOCATION_SECONDS),
     ];
   };
   return {

@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { mailValues, queuedMail } from '../../storage/cassandra/columns.ts';
-import type { RingClient } from '../../storage/cassandra/ring-client.ts';
+import type { CassandraClient } from '../../storage/cassandra/ring-client.ts';
 import { STATEMENTS } from '../../storage/cassandra/statements.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import type { QueuedMail } from '../../storage/mail-ports.ts';
@@ -18,7 +18,7 @@ const ROW_SECONDS = 5 * 86_400;
 export type LagSample = { type: 'lag'; at: number; from: string; to: string; ms: number; arrived?: false };
 
 interface ProbeDeps {
-  readonly client: RingClient;
+  readonly client: CassandraClient;
   readonly region: string;
   readonly now: () => number;
   readonly onSample: (sample: LagSample) => void;

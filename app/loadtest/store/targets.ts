@@ -9,8 +9,8 @@ import { OPERATORS_FILE, operatorsFileSchema } from '../../operator/operators-fi
 import { isLoopback, withoutBrackets } from '../../platform/addresses.ts';
 import { createLogger } from '../../platform/log.ts';
 import { readJsonSecret } from '../../platform/secrets.ts';
-import { openRing } from '../../storage/cassandra/open-ring.ts';
-import type { RingClient } from '../../storage/cassandra/ring-client.ts';
+import { connectCassandra } from '../../storage/cassandra/open-ring.ts';
+import type { CassandraClient } from '../../storage/cassandra/ring-client.ts';
 import { storeOf } from '../../storage/settings.ts';
 import { createCassandraTarget } from './cassandra-target.ts';
 import type { SeedTarget } from './seed.ts';
@@ -51,13 +51,14 @@ export async function openDbwriterTarget(config: DbwriterConfig): Promise<Opened
 }
 
 /** Connects with the dbwriter's role. Logs go to stderr, since stdout carries results. */
-export async function openCassandra(config: DbwriterConfig): Promise<RingClient> {
+export async function openCassandra(config: DbwriterConfig): Promise<CassandraClient> {
   const settings = storeOf('DBWRITER', config);
   if (settings.STORE !== 'cassandra')
     throw new Error(`DBWRITER_STORE: got ${settings.STORE}, allowed: cassandra; seed a box with --data-dir`);
   const log = createLogger({ service: 'loadtest-store', level: 'warn', write: (line) => process.stderr.write(line) });
-  return (await openRing({ settings: { ...settings, CASSANDRA_REQUESTS_MAX: REQUESTS_MAX }, now: Date.now, log }))
-    .client;
+  return (
+    await connectCassandra({ settings: { ...settings, CASSANDRA_REQUESTS_MAX: REQUESTS_MAX }, now: Date.now, log })
+  ).client;
 }
 
 function refusal(reason: string, allowed: string): Error {

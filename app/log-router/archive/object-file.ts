@@ -7,7 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { createGzip } from 'node:zlib';
 import type { ObjectFile } from './store-object.ts';
 
-export interface GrowingObject {
+export interface ObjectWriter {
   /** Appends lines, with backpressure. @throws file system errors */
   add(lines: string): Promise<void>;
   /** Finishes the file and returns its size and hash. */
@@ -17,7 +17,7 @@ export interface GrowingObject {
 }
 
 /** Starts a new archive object, overwriting the file at `path`. */
-export function beginObject(path: string): GrowingObject {
+export function createObjectWriter(path: string): ObjectWriter {
   const hash = createHash('sha256');
   let bytes = 0;
   const measure = new Transform({

@@ -2,10 +2,10 @@
 
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { createLogPace, type Log } from '../../platform/log.ts';
-import { documentOf } from '../documents.ts';
+import { createLogThrottle, type Log } from '../../platform/log.ts';
+import { toLogDocument } from '../documents.ts';
 import type { QueuedFrame, QueueReader } from '../queue/reader.ts';
-import { beginObject, type GrowingObject } from './object-file.ts';
+import { createObjectWriter, type ObjectWriter } from './object-file.ts';
 import type { Bucket } from './store-object.ts';
 
 const HOUR_MS = 3_600_000;
@@ -13,7 +13,7 @@ const READ_BYTES = 2 ** 20;
 /** Maximum uncompressed size of an object. Its frames stay in the queue until it is uploaded. */
 export const OBJECT_BYTES_MAX = 64_000_000;
 /** Grace period after each hour for frames that have arrived but are not yet in the queue. */
-const LATE_MS = 60_000;
+const GRACE_PERIOD_MS = 60_000;
 const RETRY_MS = 10_000;
 const LOG_EVERY_MS = 60_000;
 /** Positions are zero-padded so that keys sort in queue order. */
@@ -41,14 +41,14 @@ interface OpenObject {
    */
   readonly position: number;
   readonly hour: number;
-  readonly content: GrowingObject;
+  readonly content: ObjectWriter;
   end: number;
 }
 
 /** Archives lines until `signal` aborts. An unfinished object is rebuilt after the next start. */
 export async function sendToArchive(options: ArchiveSenderOptions): Promise<void> {
   const { reader, retryMs = RETRY_MS, signal, log } = options;
-  const mayLog = createLogPace({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
+  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
   while (!signal.aborted) {
     try {
       await writeObjects(options);
@@ -79,10 +79,10 @@ async function writeObjects(options: ArchiveSenderOptions): Promise<void> {
     open ??= {
       position: first.position,
       hour: hourOf(first.arrivedAt),
-      content: beginObject(join(folder, 'next-object.json.gz')),
+      content: createObjectWriter(join(folder, 'next-object.json.gz')),
       end: 0,
     };
-    await open.content.add(frames.map((frame) => `${JSON.stringify(documentOf(frame).members)}\n`).join(''));
+    await open.content.add(frames.map((frame) => `${JSON.stringify(toLogDocument(frame).members)}\n`).join(''));
     open.end = last.end;
   };
 
@@ -95,7 +95,7 @@ async function writeObjects(options: ArchiveSenderOptions): Promise<void> {
         frames = frames.slice(fitting);
         if (frames.length > 0) await storeOpen();
       }
-      if (open !== undefined && now() > (open.hour + 1) * HOUR_MS + LATE_MS) await storeOpen();
+      if (open !== undefined && now() > (open.hour + 1) * HOUR_MS + GRACE_PERIOD_MS) await storeOpen();
     }
   } finally {
     open?.content.discard();
@@ -122,7 +122,7 @@ function hourOf(time: number): number {
 /** Uploads the object, retrying until it succeeds. */
 async function storeObject(object: OpenObject, options: ArchiveSenderOptions): Promise<void> {
   const { bucket, name, retryMs = RETRY_MS, signal, log } = options;
-  const mayLog = createLogPace({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
+  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
   const file = await object.content.complete();
   const hour = new Date(object.hour * HOUR_MS).toISOString().slice(0, 13).replace(/[-T]/g, '/');
   const key = `${name}/${hour}-${String(object.position).padStart(DIGITS, '0')}.json.gz`;

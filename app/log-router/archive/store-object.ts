@@ -4,7 +4,7 @@ import { createReadStream } from 'node:fs';
 import { Pool } from 'undici';
 import type { SignRequest } from '../aws-requests.ts';
 
-const CALL_MS_MAX = 120_000;
+const REQUEST_TIMEOUT_MS = 120_000;
 
 export interface ObjectFile {
   readonly path: string;
@@ -21,16 +21,20 @@ export interface Bucket {
 }
 
 export function openBucket({ url, sign }: { readonly url: string; readonly sign: SignRequest }): Bucket {
-  const pool = new Pool(new URL(url).origin, { connections: 1, headersTimeout: CALL_MS_MAX, bodyTimeout: CALL_MS_MAX });
+  const pool = new Pool(new URL(url).origin, {
+    connections: 1,
+    headersTimeout: REQUEST_TIMEOUT_MS,
+    bodyTimeout: REQUEST_TIMEOUT_MS,
+  });
   return {
     put: async (key, { path, bytes, hash }) => {
       const target = new URL(`${url}/${key}`);
       const headers = { 'content-type': 'application/gzip', 'content-length': String(bytes) };
       const signed = await sign({ method: 'PUT', url: target, headers, bodyHash: hash });
       const body = createReadStream(path);
-      const answer = await pool.request({ method: 'PUT', path: target.pathname, headers: signed, body });
-      await answer.body.dump();
-      if (answer.statusCode !== 200) throw new Error(`S3 responded with status ${answer.statusCode}`);
+      const response = await pool.request({ method: 'PUT', path: target.pathname, headers: signed, body });
+      await response.body.dump();
+      if (response.statusCode !== 200) throw new Error(`S3 responded with status ${response.statusCode}`);
     },
     close: () => pool.destroy(),
   };

@@ -2,7 +2,7 @@
 
 import type { PutMetrics } from './send-metrics.ts';
 
-const CALL_MS_MAX = 10_000;
+const REQUEST_TIMEOUT_MS = 10_000;
 
 export async function openCloudWatch({
   namespace: Namespace,
@@ -16,7 +16,7 @@ export async function openCloudWatch({
   return {
     put: async (data) => {
       const command = new sdk.PutMetricDataCommand({ Namespace, MetricData: [...data] });
-      await client.send(command, { abortSignal: AbortSignal.timeout(CALL_MS_MAX) });
+      await client.send(command, { abortSignal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
     },
     close: () => client.destroy(),
   };

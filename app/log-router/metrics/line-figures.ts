@@ -17,7 +17,7 @@ const NODE_NAME = /^[!-~]{1,255}$/;
 /** Every nested value repeats its parent's path, so long paths would take quadratic time and memory. */
 const NAME_CHARACTERS_MAX = 128;
 
-interface FigureMetric {
+interface LogMetric {
   readonly metric: string;
   /** Matches dotted field paths in a log line. All matching values in one line are summed. */
   readonly figure: RegExp;
@@ -31,7 +31,7 @@ interface FigureMetric {
 }
 
 /** The published metrics. Each costs $0.30 a month, so list only those that an alarm uses. */
-const FIGURE_METRICS: readonly FigureMetric[] = [
+const LOG_METRICS: readonly LogMetric[] = [
   { metric: 'ProcessesRestarted', figure: /^figures\.restarts\./ },
   { metric: 'LinesLost', figure: /^lostLines$/, isUndated: true },
   { metric: 'HintsNotKept', figure: /^figures\.hintsNotKept\./, isUndated: true },
@@ -41,9 +41,9 @@ const FIGURE_METRICS: readonly FigureMetric[] = [
   { metric: 'NodeWell', figure: /^well$/, byNode: true },
 ];
 /** Lines that contain none of these field names are skipped without parsing. */
-const NAMES = ['figures', 'lostLines'];
+const METRIC_FIELDS = ['figures', 'lostLines'];
 
-export interface LineFigures {
+export interface MetricAggregator {
   add(document: LineDocument): void;
   /** The number of buffered data points. */
   size(): number;
@@ -55,11 +55,11 @@ export interface LineFigures {
   dropExpired(): void;
 }
 
-export function mayHaveFigures(frame: Buffer): boolean {
-  return NAMES.some((name) => frame.includes(name));
+export function mayHaveMetrics(frame: Buffer): boolean {
+  return METRIC_FIELDS.some((name) => frame.includes(name));
 }
 
-export function createLineFigures(now: () => number): LineFigures {
+export function createMetricAggregator(now: () => number): MetricAggregator {
   const data = new Map<string, MetricDatum & { StatisticValues: Statistics }>();
 
   const addValue = (
@@ -87,13 +87,13 @@ export function createLineFigures(now: () => number): LineFigures {
     add: ({ members, writtenAt }) => {
       const minute = minuteOf(writtenAt, now());
       const { figures, lostLines, well } = members;
-      const ringNode = nodeOf(figures);
-      const found = numbersIn({ figures, lostLines, well });
+      const cassandraNode = nodeOf(figures);
+      const found = flattenNumbers({ figures, lostLines, well });
       for (const { metric, figure, byNode = false, isUndated = false } of metricsFor(now() - writtenAt)) {
         const matching = found.filter(([name]) => figure.test(name));
-        if (matching.length === 0 || (byNode && ringNode === undefined)) continue;
+        if (matching.length === 0 || (byNode && cassandraNode === undefined)) continue;
         const sum = matching.reduce((total, [, value]) => total + value, 0);
-        addValue(metric, sum, { node: byNode ? ringNode : undefined, minute: isUndated ? undefined : minute });
+        addValue(metric, sum, { node: byNode ? cassandraNode : undefined, minute: isUndated ? undefined : minute });
       }
     },
     size: () => data.size,
@@ -117,8 +117,8 @@ function minuteOf(writtenAt: number, now: number): number {
 }
 
 /** The metrics that CloudWatch still accepts for a line of this age. */
-function metricsFor(ageMs: number): readonly FigureMetric[] {
-  return ageMs > AGE_MS_MAX ? FIGURE_METRICS.filter(({ isUndated }) => isUndated) : FIGURE_METRICS;
+function metricsFor(ageMs: number): readonly LogMetric[] {
+  return ageMs > AGE_MS_MAX ? LOG_METRICS.filter(({ isUndated }) => isUndated) : LOG_METRICS;
 }
 
 interface Statistics {
@@ -135,10 +135,10 @@ function nodeOf(figures: unknown): string | undefined {
 }
 
 /** Flattens an object into [dotted path, number] pairs. Booleans become 1 or 0. */
-function numbersIn(value: object, path = ''): readonly (readonly [string, number])[] {
+function flattenNumbers(value: object, path = ''): readonly (readonly [string, number])[] {
   return Object.entries(value).flatMap(([name, member]: [string, unknown]) => {
     if (path.length + name.length > NAME_CHARACTERS_MAX) return [];
     if (typeof member === 'number' || typeof member === 'boolean') return [[path + name, Number(member)] as const];
-    return typeof member === 'object' && member !== null ? numbersIn(member, `${path}${name}.`) : [];
+    return typeof member === 'object' && member !== null ? flattenNumbers(member, `${path}${name}.`) : [];
   });
 }

@@ -1,18 +1,18 @@
 /** The queue consumer that publishes alarm metrics to CloudWatch once a minute. */
 
 import type { MetricDatum } from '@aws-sdk/client-cloudwatch';
-import { createLogPace, type Log } from '../../platform/log.ts';
-import { documentOf } from '../documents.ts';
+import { createLogThrottle, type Log } from '../../platform/log.ts';
+import { toLogDocument } from '../documents.ts';
 import type { QueueReader } from '../queue/reader.ts';
-import { createLineFigures, mayHaveFigures } from './line-figures.ts';
+import { createMetricAggregator, mayHaveMetrics } from './line-figures.ts';
 
 const READ_BYTES = 2 ** 20;
 const SEND_EVERY_MS = 60_000;
 const LOG_EVERY_MS = 600_000;
 /** CloudWatch accepts 1,000 data points per call. The remainder is reserved for the router's own metrics. */
-const DATA_MAX = 900;
+const MAX_BATCH_SIZE = 900;
 /** Holds several days of data at about ten data points a minute. */
-const FIGURES_MAX = 50_000;
+const MAX_BUFFERED_POINTS = 50_000;
 /** Errors of PutMetricData that a retry with the same data would get again. */
 const INVALID_DATA = /^(InvalidParameter|MissingRequiredParameter|MissingParameter)/;
 
@@ -37,8 +37,8 @@ interface MetricsSenderOptions {
 /** Publishes metrics until `signal` aborts. The last minute's lines are processed again after the next start. */
 export async function sendMetrics(options: MetricsSenderOptions): Promise<void> {
   const { reader, name, takeRefusedCount, put, sendEveryMs = SEND_EVERY_MS, now, signal, log } = options;
-  const mayLog = createLogPace({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
-  const figures = createLineFigures(now);
+  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
+  const metrics = createMetricAggregator(now);
   let refused = 0;
   let end: number | undefined;
   let sentAt = performance.now();
@@ -47,20 +47,20 @@ export async function sendMetrics(options: MetricsSenderOptions): Promise<void> 
     sentAt = performance.now();
     refused += takeRefusedCount();
     try {
-      let own = [datum('LinesRefused', refused, { Router: name }), ...(await delays(options))];
-      figures.dropExpired();
+      let routerMetrics = [datum('LinesRefused', refused, { Router: name }), ...(await readerLagMetrics(options))];
+      metrics.dropExpired();
       do {
-        const batch = figures.data().slice(0, DATA_MAX);
-        await put([...own, ...batch]).catch(async (error: unknown) => {
+        const batch = metrics.data().slice(0, MAX_BATCH_SIZE);
+        await put([...routerMetrics, ...batch]).catch(async (error: unknown) => {
           if (batch.length === 0 || !(error instanceof Error && INVALID_DATA.test(error.name))) throw error;
           // Drop the batch, or it would block all later metrics.
           if (mayLog()) log.error({ err: error }, 'CloudWatch rejected a batch of metrics as invalid: it is dropped');
-          if (own.length > 0) await put(own);
+          if (routerMetrics.length > 0) await put(routerMetrics);
         });
-        figures.drop(DATA_MAX);
+        metrics.drop(MAX_BATCH_SIZE);
         refused = 0;
-        own = [];
-      } while (figures.size() > 0);
+        routerMetrics = [];
+      } while (metrics.size() > 0);
       if (end !== undefined) await reader.finish(end);
     } catch (error) {
       if (!signal.aborted && mayLog())
@@ -70,16 +70,16 @@ export async function sendMetrics(options: MetricsSenderOptions): Promise<void> 
 
   while (!signal.aborted) {
     const frames = await reader.read(READ_BYTES);
-    for (const frame of frames) if (mayHaveFigures(frame.frame)) figures.add(documentOf(frame));
+    for (const frame of frames) if (mayHaveMetrics(frame.frame)) metrics.add(toLogDocument(frame));
     end = frames.at(-1)?.end ?? end;
     if (performance.now() - sentAt >= sendEveryMs) await send();
     // Bound memory during an outage by dropping the oldest data points.
-    if (figures.size() > FIGURES_MAX) figures.drop(figures.size() - FIGURES_MAX);
+    if (metrics.size() > MAX_BUFFERED_POINTS) metrics.drop(metrics.size() - MAX_BUFFERED_POINTS);
   }
 }
 
 /** Returns the age of each reader's oldest unprocessed line. */
-async function delays({ others, name, now }: MetricsSenderOptions): Promise<readonly MetricDatum[]> {
+async function readerLagMetrics({ others, name, now }: MetricsSenderOptions): Promise<readonly MetricDatum[]> {
   return Promise.all(
     Object.entries(others).map(async ([reader, { waiting }]) => {
       const { oldestArrivedAt } = await waiting();

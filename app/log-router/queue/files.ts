@@ -4,7 +4,7 @@ import { type FileHandle, open, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { decodeFrame, HEADER_BYTES, recordBytes, type StoredFrame } from './record.ts';
 
-const ENDING = '.frames';
+const EXTENSION = '.frames';
 /** Positions are zero-padded so that names sort in queue order. */
 const DIGITS = 16;
 /** Far above the maximum frame size. A larger length field indicates corruption. */
@@ -20,17 +20,17 @@ export interface QueueFile {
 }
 
 export function fileAt(folder: string, start: number): QueueFile {
-  return { path: join(folder, String(start).padStart(DIGITS, '0') + ENDING), start, bytes: 0 };
+  return { path: join(folder, String(start).padStart(DIGITS, '0') + EXTENSION), start, bytes: 0 };
 }
 
 /** Lists the queue files, oldest first. Truncates any partial record that a crash left in the last file. */
 export async function findFiles(folder: string): Promise<QueueFile[]> {
-  const names = (await readdir(folder)).filter((name) => name.endsWith(ENDING)).sort();
+  const names = (await readdir(folder)).filter((name) => name.endsWith(EXTENSION)).sort();
   const files: QueueFile[] = [];
   for (const name of names) {
     const path = join(folder, name);
-    const start = Number(name.slice(0, -ENDING.length));
-    const bytes = name === names.at(-1) ? await cutToWholeRecords(path) : (await stat(path)).size;
+    const start = Number(name.slice(0, -EXTENSION.length));
+    const bytes = name === names.at(-1) ? await truncatePartialRecord(path) : (await stat(path)).size;
     if (bytes === 0) await rm(path);
     else files.push({ path, start, bytes });
   }
@@ -38,20 +38,20 @@ export async function findFiles(folder: string): Promise<QueueFile[]> {
 }
 
 /** @returns the file size after truncation */
-async function cutToWholeRecords(path: string): Promise<number> {
+async function truncatePartialRecord(path: string): Promise<number> {
   const file = await open(path, 'r+');
   try {
     const { size } = await file.stat();
-    let whole = 0;
-    while (whole < size) {
-      const { length } = await readRecords(file, { from: whole, end: size, bytesMax: READ_BYTES });
+    let validBytes = 0;
+    while (validBytes < size) {
+      const { length } = await readRecords(file, { from: validBytes, end: size, bytesMax: READ_BYTES });
       if (length === 0) {
-        await file.truncate(whole);
+        await file.truncate(validBytes);
         break;
       }
-      whole += length;
+      validBytes += length;
     }
-    return whole;
+    return validBytes;
   } finally {
     await file.close();
   }
@@ -59,14 +59,14 @@ async function cutToWholeRecords(path: string): Promise<number> {
 
 /**
  * Reads complete records.
- * @param place the byte range and a size limit. The first record is read even if it exceeds the limit.
+ * @param range the byte range and a size limit. The first record is read even if it exceeds the limit.
  * @returns the records and their total length, which is 0 if the first record is corrupt.
  */
 export async function readRecords(
   file: FileHandle,
-  place: { readonly from: number; readonly end: number; readonly bytesMax: number },
+  range: { readonly from: number; readonly end: number; readonly bytesMax: number },
 ): Promise<{ readonly records: readonly StoredFrame[]; readonly length: number }> {
-  const { from, end, bytesMax } = place;
+  const { from, end, bytesMax } = range;
   const wanted = Math.min(Math.max(bytesMax, HEADER_BYTES), end - from);
   const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(wanted), 0, wanted, from);
   const bytes = buffer.subarray(0, bytesRead);
@@ -75,8 +75,8 @@ export async function readRecords(
   while (length < bytes.length) {
     const needed = recordBytes(bytes, length) ?? RECORD_BYTES_MAX;
     if (length + needed > bytes.length) {
-      const isThere = needed < RECORD_BYTES_MAX && from + needed <= end;
-      if (records.length === 0 && isThere && bytesRead === wanted)
+      const isComplete = needed < RECORD_BYTES_MAX && from + needed <= end;
+      if (records.length === 0 && isComplete && bytesRead === wanted)
         return readRecords(file, { from, end, bytesMax: needed });
       break;
     }

@@ -5,7 +5,7 @@
 
 import { mkdir, rm } from 'node:fs/promises';
 import type { Log } from '../../platform/log.ts';
-import { createBell } from '../bell.ts';
+import { createNotifier } from '../bell.ts';
 import { findFiles } from './files.ts';
 import { furthestPosition, positionFile } from './position-file.ts';
 import { createReader, type QueueReader } from './reader.ts';
@@ -40,21 +40,21 @@ export async function openQueue({ folder, bytesMax, spaceMsMax, now, log }: Queu
   await mkdir(folder, { recursive: true, mode: 0o750 });
   const files = await findFiles(folder);
   const last = files.at(-1);
-  const bell = createBell();
+  const notifier = createNotifier();
   // After a power loss, a reader's position may be past the surviving data. Positions must never be reused.
   const position = Math.max(last === undefined ? 0 : last.start + last.bytes, await furthestPosition(folder));
-  const writer = createWriter({ folder, files, position, bytesMax, spaceMsMax, bell, now, log });
+  const writer = createWriter({ folder, files, position, bytesMax, spaceMsMax, notifier, now, log });
   const readers: QueueReader[] = [];
   /** The committed positions of the readers that hold back file deletion. */
   const finished: (() => number)[] = [];
 
-  const deletePassed = async () => {
+  const deleteConsumedFiles = async () => {
     const passed = Math.min(...finished.map((position) => position()));
     // Keep the last file, which is still being written.
     while (files.length > 1 && files[0] !== undefined && files[0].start + files[0].bytes <= passed) {
       const [file] = files.splice(0, 1);
       if (file !== undefined) await rm(file.path, { force: true });
-      bell.ring();
+      notifier.notify();
     }
   };
 
@@ -63,12 +63,18 @@ export async function openQueue({ folder, bytesMax, spaceMsMax, now, log }: Queu
     appendAgain: writer.appendAgain,
     openReader: async (name, { isWaitedFor } = { isWaitedFor: true }) => {
       const file = positionFile(folder, name);
-      const { reader, finishedAt } = await createReader({ files, position: file, bell, onFinished: deletePassed, log });
+      const { reader, finishedAt } = await createReader({
+        files,
+        position: file,
+        notifier,
+        onFinished: deleteConsumedFiles,
+        log,
+      });
       readers.push(reader);
       if (isWaitedFor) finished.push(finishedAt);
       return reader;
     },
-    wake: bell.ring,
+    wake: notifier.notify,
     close: async () => {
       await writer.close();
       await Promise.all(readers.map((reader) => reader.close()));

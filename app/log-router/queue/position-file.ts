@@ -3,11 +3,11 @@
 import { constants, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-const ENDING = '.position';
+const EXTENSION = '.position';
 /** Fixed width, so that each write fully overwrites the previous position. */
 const DIGITS = 16;
 /** Overwrites without truncating. */
-const WRITE_OVER = constants.O_WRONLY | constants.O_CREAT;
+const OVERWRITE_FLAGS = constants.O_WRONLY | constants.O_CREAT;
 
 export interface PositionFile {
   /** Returns undefined if the file is missing or invalid. The reader then starts from the beginning. */
@@ -20,21 +20,21 @@ export interface PositionFile {
 }
 
 export function positionFile(folder: string, reader: string): PositionFile {
-  const path = join(folder, reader + ENDING);
+  const path = join(folder, reader + EXTENSION);
   let latest = 0;
   let writing: Promise<void> | undefined;
-  const work = async () => {
+  const flush = async () => {
     let written: number | undefined;
     while (written !== latest) {
       written = latest;
-      await writeFile(path, String(written).padStart(DIGITS, '0'), { flag: WRITE_OVER });
+      await writeFile(path, String(written).padStart(DIGITS, '0'), { flag: OVERWRITE_FLAGS });
     }
   };
   return {
     read: () => readPosition(path),
     write: (position) => {
       latest = position;
-      writing ??= work().finally(() => {
+      writing ??= flush().finally(() => {
         writing = undefined;
       });
       return writing;
@@ -44,7 +44,7 @@ export function positionFile(folder: string, reader: string): PositionFile {
 
 /** Returns the highest saved position of any reader, including readers that are no longer used. */
 export async function furthestPosition(folder: string): Promise<number> {
-  const names = (await readdir(folder)).filter((name) => name.endsWith(ENDING));
+  const names = (await readdir(folder)).filter((name) => name.endsWith(EXTENSION));
   const positions = await Promise.all(names.map((name) => readPosition(join(folder, name))));
   return Math.max(0, ...positions.map((position) => position ?? 0));
 }

@@ -1,13 +1,13 @@
 /** Reads the disk queue from a saved position, independently of other readers. */
 
 import { type FileHandle, open } from 'node:fs/promises';
-import { createLogPace, type Log } from '../../platform/log.ts';
-import type { Bell } from '../bell.ts';
+import { createLogThrottle, type Log } from '../../platform/log.ts';
+import type { Notifier } from '../bell.ts';
 import { type QueueFile, readRecords } from './files.ts';
 import type { PositionFile } from './position-file.ts';
 import type { ArrivedFrame } from './record.ts';
 
-const WAIT_MS_MAX = 1000;
+const READ_TIMEOUT_MS = 1000;
 const LOG_EVERY_MS = 60_000;
 
 export interface QueuedFrame extends ArrivedFrame {
@@ -32,15 +32,15 @@ export interface QueueReader {
 interface QueueReaderOptions {
   readonly files: readonly QueueFile[];
   readonly position: PositionFile;
-  readonly bell: Bell;
+  readonly notifier: Notifier;
   readonly onFinished: () => Promise<void>;
   readonly log: Log;
 }
 
-export async function createReader({ files, bell, onFinished, log, ...options }: QueueReaderOptions) {
+export async function createReader({ files, notifier, onFinished, log, ...options }: QueueReaderOptions) {
   let next = (await options.position.read()) ?? 0;
   let finished = next;
-  const mayLog = createLogPace({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
+  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
   let opened: { readonly file: QueueFile; readonly handle: FileHandle } | undefined;
 
   /** @returns undefined if the file was deleted because all required readers have consumed it */
@@ -86,7 +86,7 @@ export async function createReader({ files, bell, onFinished, log, ...options }:
     read: async (bytesMax) => {
       const file = fileWith(files, next);
       if (file !== undefined) return readFile(file, bytesMax);
-      await bell.wait(WAIT_MS_MAX);
+      await notifier.wait(READ_TIMEOUT_MS);
       const written = fileWith(files, next);
       return written === undefined ? [] : readFile(written, bytesMax);
     },
@@ -106,10 +106,10 @@ export async function createReader({ files, bell, onFinished, log, ...options }:
     waiting: async () => {
       const file = fileWith(files, finished);
       if (file === undefined) return { bytes: 0, oldestArrivedAt: undefined };
-      const place = { from: Math.max(0, finished - file.start), end: file.bytes, bytesMax: 1 };
+      const range = { from: Math.max(0, finished - file.start), end: file.bytes, bytesMax: 1 };
       const handle = await openFile(file);
       if (handle === undefined) return reader.waiting();
-      const { records } = await readRecords(handle, place).finally(() => handle.close());
+      const { records } = await readRecords(handle, range).finally(() => handle.close());
       const bytes = files.reduce((sum, one) => sum + Math.max(0, one.bytes - Math.max(0, finished - one.start)), 0);
       return { bytes, oldestArrivedAt: records[0]?.arrivedAt };
     },

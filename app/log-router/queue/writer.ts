@@ -2,7 +2,7 @@
 
 import { type FileHandle, open } from 'node:fs/promises';
 import type { Log } from '../../platform/log.ts';
-import type { Bell } from '../bell.ts';
+import type { Notifier } from '../bell.ts';
 import { fileAt, type QueueFile } from './files.ts';
 import { type ArrivedFrame, encodeFrames, type NewFrame } from './record.ts';
 
@@ -12,7 +12,7 @@ const FILES_MIN = 8;
 const WRITE_BYTES_MAX = 2 ** 22;
 /** The fsync interval, and so the most that a power loss can lose. The page cache survives a process crash. */
 const SYNC_EVERY_MS = 1000;
-const SPACE_MS_MAX = 10_000;
+const SPACE_TIMEOUT_MS = 10_000;
 
 /** The queue is full. None of the appended frames was stored. */
 class QueueFull extends Error {
@@ -40,7 +40,7 @@ interface QueueWriterOptions {
   /** How long an append waits for space before it rejects. @default 10 s */
   readonly spaceMsMax?: number | undefined;
   /** Notified when frames are written or files are deleted. */
-  readonly bell: Bell;
+  readonly notifier: Notifier;
   readonly now: () => number;
   readonly log: Log;
 }
@@ -51,8 +51,16 @@ interface WaitingFrames {
   readonly reject: (error: unknown) => void;
 }
 
-export function createWriter({ folder, files, bytesMax, bell, now, log, ...options }: QueueWriterOptions): QueueWriter {
-  const { spaceMsMax = SPACE_MS_MAX } = options;
+export function createWriter({
+  folder,
+  files,
+  bytesMax,
+  notifier,
+  now,
+  log,
+  ...options
+}: QueueWriterOptions): QueueWriter {
+  const { spaceMsMax = SPACE_TIMEOUT_MS } = options;
   const fileBytes = Math.min(FILE_BYTES_MAX, bytesMax / FILES_MIN);
   const waiting: WaitingFrames[] = [];
   let { position } = options;
@@ -77,11 +85,11 @@ export function createWriter({ folder, files, bytesMax, bell, now, log, ...optio
   };
 
   const waitForSpace = async (bytes: number) => {
-    const endsAt = performance.now() + spaceMsMax;
+    const deadline = performance.now() + spaceMsMax;
     while (files.reduce((sum, file) => sum + file.bytes, bytes) > bytesMax) {
-      const msLeft = endsAt - performance.now();
+      const msLeft = deadline - performance.now();
       if (msLeft <= 0) throw new QueueFull(`the queue is full: its limit is ${bytesMax} bytes`);
-      await bell.wait(msLeft);
+      await notifier.wait(msLeft);
     }
   };
 
@@ -98,16 +106,16 @@ export function createWriter({ folder, files, bytesMax, bell, now, log, ...optio
     file.bytes += records.length;
     position += records.length;
     isSynced = false;
-    bell.ring();
+    notifier.notify();
   };
 
   const work = async () => {
     while (waiting.length > 0) {
-      const together = takeTogether(waiting);
-      const frames = together.flatMap((one) => one.frames);
+      const batch = takeBatch(waiting);
+      const frames = batch.flatMap((one) => one.frames);
       await write(encodeFrames(frames, now())).then(
-        () => together.forEach(({ resolve }) => void resolve()),
-        (error: unknown) => together.forEach(({ reject }) => void reject(error)),
+        () => batch.forEach(({ resolve }) => void resolve()),
+        (error: unknown) => batch.forEach(({ reject }) => void reject(error)),
       );
     }
     working = undefined;
@@ -137,7 +145,7 @@ export function createWriter({ folder, files, bytesMax, bell, now, log, ...optio
   };
 }
 
-function takeTogether(waiting: WaitingFrames[]): readonly WaitingFrames[] {
+function takeBatch(waiting: WaitingFrames[]): readonly WaitingFrames[] {
   let bytes = 0;
   const next = waiting.findIndex(({ frames }) => {
     const isFull = bytes >= WRITE_BYTES_MAX;

@@ -1,15 +1,15 @@
 /** Classifies the per-item results of an OpenSearch bulk request. */
 
-import type { StoredOrNot } from './client.ts';
+import type { BulkItemResult } from './client.ts';
 
 /** The document was created, or already existed. */
-const DONE = [201, 409];
+const STORED_STATUSES = [201, 409];
 /** OpenSearch is overloaded, write-blocked or not set up. The line itself is not the cause. */
-const NOT_NOW = [401, 403, 404, 429, 502, 503, 504];
+const RETRYABLE_STATUSES = [401, 403, 404, 429, 502, 503, 504];
 /** The error type, with status 400, when OpenSearch cannot create more indices. */
-const NO_ROOM_FOR_INDEX = 'validation_exception';
+const INDEX_LIMIT_ERROR = 'validation_exception';
 /** The result for a line that got no response. */
-export const NO_ANSWER: StoredOrNot = { status: 0 };
+export const NO_RESPONSE: BulkItemResult = { status: 0 };
 
 export type Verdict =
   | 'stored'
@@ -20,8 +20,9 @@ export type Verdict =
   /** Unknown cause: the line itself may be triggering the failure. */
   | 'suspect';
 
-export function verdictOn({ status, error, isOfRequest = false }: StoredOrNot): Verdict {
-  if (DONE.includes(status)) return 'stored';
-  if (status === NO_ANSWER.status || NOT_NOW.includes(status) || error?.type === NO_ROOM_FOR_INDEX) return 'later';
+export function classifyResult({ status, error, isOfRequest = false }: BulkItemResult): Verdict {
+  if (STORED_STATUSES.includes(status)) return 'stored';
+  if (status === NO_RESPONSE.status || RETRYABLE_STATUSES.includes(status) || error?.type === INDEX_LIMIT_ERROR)
+    return 'later';
   return (status === 400 || status === 413) && !isOfRequest ? 'refused' : 'suspect';
 }

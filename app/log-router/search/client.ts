@@ -9,10 +9,10 @@ import type { ArrivedFrame } from '../queue/record.ts';
 
 /** The response has an item per line, so `filter_path` limits it to the fields in use. */
 const BULK_PATH = '/_bulk?filter_path=items.*.status,items.*.error.type,items.*.error.reason';
-const ANSWER_BYTES_MAX = 2 ** 25;
-const CALL_MS_MAX = 60_000;
+const MAX_RESPONSE_BYTES = 2 ** 25;
+const REQUEST_TIMEOUT_MS = 60_000;
 
-const bulkAnswer = z.object({
+const bulkResponseSchema = z.object({
   items: z.array(
     z.object({
       create: z.object({
@@ -32,7 +32,7 @@ export interface LineToStore {
   readonly source: ArrivedFrame;
 }
 
-export interface StoredOrNot {
+export interface BulkItemResult {
   readonly status: number;
   readonly error?: { readonly type: string; readonly reason?: string | undefined } | undefined;
   /** True if the status applies to the whole request, and so may be unrelated to this line. */
@@ -41,7 +41,7 @@ export interface StoredOrNot {
 
 type BulkOutcome =
   /** One result per line, in request order. */
-  | { readonly outcome: 'answered'; readonly items: readonly StoredOrNot[] }
+  | { readonly outcome: 'answered'; readonly items: readonly BulkItemResult[] }
   /** The whole request was rejected as too large or malformed. The cause is one of its lines, or OpenSearch itself. */
   | { readonly outcome: 'refused'; readonly statusCode: number }
   /** The lines may or may not have been stored. */
@@ -64,8 +64,8 @@ export function createSearchClient(options: {
   /** @default 60 s */
   readonly callMsMax?: number;
 }): SearchClient {
-  const { url, sign, connectionsMax, callMsMax = CALL_MS_MAX } = options;
-  const limits = { headersTimeout: callMsMax, bodyTimeout: callMsMax, maxResponseSize: ANSWER_BYTES_MAX };
+  const { url, sign, connectionsMax, callMsMax = REQUEST_TIMEOUT_MS } = options;
+  const limits = { headersTimeout: callMsMax, bodyTimeout: callMsMax, maxResponseSize: MAX_RESPONSE_BYTES };
   const pool = new Pool(new URL(url).origin, { connections: connectionsMax, pipelining: 1, ...limits });
 
   const send = async (method: 'GET' | 'POST', path: string, body: string) => {
@@ -83,14 +83,14 @@ export function createSearchClient(options: {
   return {
     add: async (lines) => {
       try {
-        const answer = await send('POST', BULK_PATH, lines.map(bulkEntry).join(''));
-        const { statusCode } = answer;
+        const response = await send('POST', BULK_PATH, lines.map(bulkEntry).join(''));
+        const { statusCode } = response;
         if (statusCode === 200) {
-          const { items } = bulkAnswer.parse(await answer.body.json());
+          const { items } = bulkResponseSchema.parse(await response.body.json());
           if (items.length === lines.length) return { outcome: 'answered', items: items.map(({ create }) => create) };
           throw new Error(`OpenSearch returned results for ${items.length} of ${lines.length} lines`);
         }
-        await answer.body.dump();
+        await response.body.dump();
         if (statusCode === 400 || statusCode === 413) return { outcome: 'refused', statusCode };
         throw new Error(`OpenSearch responded with status ${statusCode}`);
       } catch (cause) {

@@ -4,27 +4,27 @@
 
 import { appendFile, rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { LineToStore, StoredOrNot } from './client.ts';
+import type { BulkItemResult, LineToStore } from './client.ts';
 
 /** The file is rotated at this size. One previous file is kept. */
 const FILE_BYTES_MAX = 2 ** 25;
 
 export interface RefusedLines {
-  keep(lines: readonly JudgedLine[]): Promise<void>;
+  keep(lines: readonly LineResult[]): Promise<void>;
   /** Returns the number of lines rejected since the last call. */
   takeCount(): number;
 }
 
-export interface JudgedLine {
+export interface LineResult {
   readonly line: LineToStore;
-  readonly why: StoredOrNot;
+  readonly why: BulkItemResult;
 }
 
 export function createRefusedLines(folder: string): RefusedLines {
   const path = join(folder, 'refused-lines.json');
   let count = 0;
   let last = Promise.resolve();
-  const write = async (lines: readonly JudgedLine[]) => {
+  const write = async (lines: readonly LineResult[]) => {
     const { size } = await stat(path).catch(() => ({ size: 0 }));
     if (size > FILE_BYTES_MAX) await rename(path, join(folder, 'refused-lines.before.json'));
     await appendFile(

@@ -1,8 +1,8 @@
 /** The queue consumer that indexes log lines in OpenSearch. */
 
 import { setTimeout as wait } from 'node:timers/promises';
-import { createLogPace, type Log } from '../../platform/log.ts';
-import { documentOf } from '../documents.ts';
+import { createLogThrottle, type Log } from '../../platform/log.ts';
+import { toLogDocument } from '../documents.ts';
 import type { QueuedFrame, QueueReader } from '../queue/reader.ts';
 import type { LineToStore, SearchClient } from './client.ts';
 import type { Deliver } from './deliver.ts';
@@ -10,9 +10,9 @@ import type { Deliver } from './deliver.ts';
 /** Frame bytes per bulk request. The resulting documents are about the same size. */
 const BULK_BYTES = 2 ** 20;
 /** Concurrent bulk requests. The cross-region round trip takes longer than indexing one batch. */
-export const BULKS_MAX = 4;
+export const MAX_CONCURRENT_BULKS = 4;
 /** Delay after the reader has caught up, so that lines accumulate into fewer, larger requests. */
-const GATHER_MS = 250;
+const LINGER_MS = 250;
 /** Poll interval for the index template. Nothing is sent until it exists. */
 const TEMPLATE_EVERY_MS = 5000;
 const LOG_EVERY_MS = 60_000;
@@ -65,8 +65,8 @@ export async function sendToSearch(options: SearchSenderOptions): Promise<void> 
     send(frames, last.end);
     // Count only unfinished requests: a failing line can be set aside only while later lines are being stored.
     const inFlight = bulks.filter(({ isDone }) => !isDone).map(({ sent }) => sent);
-    if (inFlight.length >= BULKS_MAX) await untilAborted(Promise.race(inFlight), signal);
-    const waitMs = pauseMs ?? (bytesOf(frames) < BULK_BYTES / 2 ? GATHER_MS : 0);
+    if (inFlight.length >= MAX_CONCURRENT_BULKS) await untilAborted(Promise.race(inFlight), signal);
+    const waitMs = pauseMs ?? (bytesOf(frames) < BULK_BYTES / 2 ? LINGER_MS : 0);
     if (waitMs > 0) await untilAborted(wait(waitMs, undefined, { signal }), signal);
   }
   await Promise.allSettled(bulks.map(({ sent }) => sent));
@@ -75,7 +75,7 @@ export async function sendToSearch(options: SearchSenderOptions): Promise<void> 
 /** An index created without the template would permanently have the wrong field types. */
 async function waitForTemplate(options: SearchSenderOptions): Promise<void> {
   const { client, templateEveryMs = TEMPLATE_EVERY_MS, signal, log } = options;
-  const mayLog = createLogPace({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
+  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
   while (!signal.aborted) {
     try {
       if (await client.hasTemplate()) return;
@@ -93,7 +93,7 @@ function lineOf(
   frame: QueuedFrame,
   { oldest, newest }: { readonly oldest: number; readonly newest: number },
 ): LineToStore | undefined {
-  const { id, writtenAt, members } = documentOf(frame);
+  const { id, writtenAt, members } = toLogDocument(frame);
   if (writtenAt < oldest) return undefined;
   // An instance with a skewed clock must not create an index for a future day.
   return {

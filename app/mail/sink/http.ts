@@ -9,7 +9,7 @@ import type { Mailboxes, SinkMail } from './mailboxes.ts';
 
 const BODY_BYTES_MAX = 1024;
 /** How long a request for an empty mailbox waits for the first email. */
-const WAIT_MS_MAX = 10_000;
+const LONG_POLL_MS = 10_000;
 const RECENT_MAX = 100;
 const REFRESH_SECONDS = 3;
 const POLICY =
@@ -51,7 +51,7 @@ export function createHttpSink({
   app.get<{ Params: { localPart: string }; Querystring: { wait?: string } }>(
     '/mail/:localPart',
     async ({ params, query }) => {
-      const waitMs = query.wait === '0' ? 0 : WAIT_MS_MAX;
+      const waitMs = query.wait === '0' ? 0 : LONG_POLL_MS;
       const messages = await mailboxes.waitForMessages(params.localPart, waitMs);
       return messages.map(({ headers, html, text, subject, to }) => ({ headers, html, text, subject, to }));
     },

@@ -24,7 +24,7 @@ export interface Mailboxes {
   find(id: string): SinkMail | undefined;
 }
 
-const MESSAGES_A_BOX_MAX = 100;
+const MAX_MESSAGES_PER_MAILBOX = 100;
 const MESSAGES_MAX = 5000;
 /** The total size of all messages. A typical email from this service has about 3,000 characters. */
 const CHARACTERS_MAX = 2 ** 25;
@@ -39,7 +39,7 @@ export function createMailboxes(now: () => number): Mailboxes {
 
   let characters = 0;
 
-  const forget = (mail: SinkMail) => {
+  const remove = (mail: SinkMail) => {
     if (all.delete(mail.id)) characters -= sizeOf(mail);
     for (const key of keysOfMail.get(mail) ?? []) {
       const left = (boxes.get(key) ?? []).filter(({ id }) => id !== mail.id);
@@ -48,10 +48,10 @@ export function createMailboxes(now: () => number): Mailboxes {
     }
   };
 
-  const makeRoom = () => {
+  const evict = () => {
     for (const mail of all.values()) {
       if (all.size <= MESSAGES_MAX && characters <= CHARACTERS_MAX && now() - mail.receivedAt < AGE_MS_MAX) return;
-      forget(mail);
+      remove(mail);
     }
   };
 
@@ -65,10 +65,10 @@ export function createMailboxes(now: () => number): Mailboxes {
       const keys = localParts.map(keyOf);
       keysOfMail.set(mail, keys);
       for (const key of keys) {
-        boxes.set(key, [...(boxes.get(key) ?? []), mail].slice(-MESSAGES_A_BOX_MAX));
+        boxes.set(key, [...(boxes.get(key) ?? []), mail].slice(-MAX_MESSAGES_PER_MAILBOX));
         for (const wake of waiting.get(key) ?? []) wake();
       }
-      makeRoom();
+      evict();
     },
     waitForMessages: (localPart, waitMs) => {
       const now = messages(localPart);
@@ -92,7 +92,7 @@ export function createMailboxes(now: () => number): Mailboxes {
       boxes.delete(keyOf(localPart));
       // A message that is still in another mailbox stays counted, so that it expires.
       const isKept = (mail: SinkMail) => keysOfMail.get(mail)?.some((key) => boxes.get(key)?.includes(mail));
-      for (const mail of cleared) if (!isKept(mail)) forget(mail);
+      for (const mail of cleared) if (!isKept(mail)) remove(mail);
     },
     recent: (count) => [...all.values()].slice(-count).reverse(),
     find: (id) => all.get(id),

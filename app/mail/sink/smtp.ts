@@ -11,7 +11,7 @@ const MESSAGE_BYTES_MAX = 1_048_576;
 const RECIPIENTS_MAX = 100;
 /** A dbwriter keeps up to 5 connections, and two regions can have 100 dbwriters each. */
 const CLIENTS_MAX = 1024;
-const SOCKET_MS_MAX = 60_000;
+const SOCKET_TIMEOUT_MS = 60_000;
 
 export function createSmtpSink({ mailboxes, log }: { mailboxes: Mailboxes; log: Log }): SMTPServer {
   const server = new SMTPServer({
@@ -20,7 +20,7 @@ export function createSmtpSink({ mailboxes, log }: { mailboxes: Mailboxes; log: 
     disableReverseLookup: true,
     size: MESSAGE_BYTES_MAX,
     maxClients: CLIENTS_MAX,
-    socketTimeout: SOCKET_MS_MAX,
+    socketTimeout: SOCKET_TIMEOUT_MS,
     logger: false,
     onRcptTo: (_address, { envelope }, callback) => {
       if (envelope.rcptTo.length < RECIPIENTS_MAX) callback();

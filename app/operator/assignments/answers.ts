@@ -2,14 +2,14 @@
 
 import type { NodeWriter } from '../../storage/commands/table.ts';
 import type { TargetOptions } from '../dbwriter-target.ts';
-import { EXIT_FAULT, EXIT_OK, type Output } from '../options.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../options.ts';
 
 export interface ServiceOptions extends TargetOptions {
   readonly service: string;
   readonly json: boolean;
 }
 
-interface Answer {
+interface CommandResult {
   readonly outcome: string;
   /** Additional fields, printed with `--json`. */
   readonly [member: string]: unknown;
@@ -31,20 +31,20 @@ const HINTS: Readonly<Record<string, string>> = {
 };
 
 /** Prints an outcome. @returns the exit code, which is 0 for the expected outcome. */
-export function printAnswer(answer: Answer, good: string, { json, output, about }: PrintOptions): number {
-  const isGood = answer.outcome === good;
-  if (json) output.log(JSON.stringify(answer));
-  else if (isGood) output.log(answer.outcome);
-  else output.error(`${answer.outcome.replaceAll('-', ' ')} ${about}${HINTS[answer.outcome] ?? ''}`);
-  return isGood ? EXIT_OK : EXIT_FAULT;
+export function printOutcome(result: CommandResult, expected: string, { json, output, about }: PrintOptions): number {
+  const isSuccess = result.outcome === expected;
+  if (json) output.log(JSON.stringify(result));
+  else if (isSuccess) output.log(result.outcome);
+  else output.error(`${result.outcome.replaceAll('-', ' ')} ${about}${HINTS[result.outcome] ?? ''}`);
+  return isSuccess ? EXIT_OK : EXIT_FAILURE;
 }
 
 type NodeRow = Awaited<ReturnType<NodeWriter['listNodes']>>['nodes'][number];
 
 /** Returns the other nodes that can accept users, least utilized first. */
-export function openNodes(nodes: readonly NodeRow[], left: string): readonly NodeRow[] {
-  const part = ({ load, capacity }: NodeRow) => load / capacity;
+export function openNodes(nodes: readonly NodeRow[], excluded: string): readonly NodeRow[] {
+  const utilization = ({ load, capacity }: NodeRow) => load / capacity;
   return nodes
-    .filter(({ node, closed, down, load, capacity }) => node !== left && !closed && !down && load < capacity)
-    .toSorted((one, other) => part(one) - part(other));
+    .filter(({ node, closed, down, load, capacity }) => node !== excluded && !closed && !down && load < capacity)
+    .toSorted((one, other) => utilization(one) - utilization(other));
 }

@@ -2,12 +2,12 @@
 
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { SERVICE_PATTERNS, SYNC_SERVICE } from '../../assignments/services.ts';
-import { jsonOption, originOf, readEndpoint, wholeUpTo } from '../options.ts';
+import { integerUpTo, jsonOption, originOf, readEndpoint } from '../options.ts';
 import { knownNodeAddress, newNodeAddress, userAddress } from './node-address.ts';
 
 const RETENTION_DAYS = 7;
 const USERS_PER_SECOND = 10;
-const whole = wholeUpTo(999_999_999);
+const parseCount = integerUpTo(999_999_999);
 
 /** Creates a subcommand with the shared options. */
 function command(name: string, description: string): Command {
@@ -40,7 +40,7 @@ export function nodesCommand(): Command {
   nodes.addCommand(
     command('add', 'Adds a node and prints the new secret to configure on it.')
       .argument('<node>', 'node URL, for example https://node1.example.org', newNodeAddress)
-      .requiredOption('--capacity <users>', 'maximum number of users', whole)
+      .requiredOption('--capacity <users>', 'maximum number of users', parseCount)
       .action(async (node: string, options) => {
         const { addNode } = await import('./nodes.ts');
         process.exitCode = await addNode(node, options, console);
@@ -49,7 +49,7 @@ export function nodesCommand(): Command {
   nodes.addCommand(
     command('update', "Changes a node's capacity or state.")
       .argument('<node>', 'node URL', knownNodeAddress)
-      .option('--capacity <users>', 'maximum number of users', whole)
+      .option('--capacity <users>', 'maximum number of users', parseCount)
       .option('--closed', 'assign no new users to it')
       .option('--no-closed', 'assign new users to it again')
       .option('--down', 'mark it as down: it gets no new users, and nothing is purged from it')
@@ -65,7 +65,7 @@ export function nodesCommand(): Command {
       'Closes a node and moves its users to other nodes at a steady rate. Clients upload all their data again.',
     )
       .argument('<node>', 'node URL', knownNodeAddress)
-      .option('--per-second <users>', 'users to move per second', whole, USERS_PER_SECOND)
+      .option('--per-second <users>', 'users to move per second', parseCount, USERS_PER_SECOND)
       .option('--dry-run', 'only print how many users would move', false)
       .addHelpText('after', '\nSafe to interrupt. Run it again to move the remaining users.')
       .action(async (node: string, options) => {
@@ -125,7 +125,7 @@ export function usersCommand(): Command {
   users.addCommand(
     command('switch', "Swaps a user's active Sync data with a set that was kept when the server's URL changed.")
       .argument('<address>', user, userAddress)
-      .option('--set <number>', 'the kept set, as `users show` lists it', wholeUpTo(999_999), 1)
+      .option('--set <number>', 'the kept set, as `users show` lists it', integerUpTo(999_999), 1)
       .addHelpText('after', '\nNothing is deleted: the same command switches back.')
       .action(async (email: string, options) => {
         const { switchUser } = await import('./users.ts');
@@ -173,7 +173,7 @@ export function secretsCommand(): Command {
 
 export function purgeCommand(): Command {
   return command('purge', 'Deletes the data that users have left on their former nodes.')
-    .option('--older-than <days>', 'minimum time since the user left the node', whole, RETENTION_DAYS)
+    .option('--older-than <days>', 'minimum time since the user left the node', parseCount, RETENTION_DAYS)
     .option('--force', 'for nodes that are down, drop the assignment records without deleting the data', false)
     .option('--dry-run', 'only print whose data would be deleted', false)
     .action(async (options) => {

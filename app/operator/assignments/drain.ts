@@ -1,11 +1,11 @@
 /** `picl-idp nodes drain`: unassigns a node's users at a limited rate. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { UNASSIGNED_AT_ONCE_MAX } from '../../storage/commands/node-commands.ts';
+import { UNASSIGN_BATCH_MAX } from '../../storage/commands/node-commands.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
-import { EXIT_FAULT, EXIT_OK, type Output, progressLine } from '../options.ts';
-import { openNodes, printAnswer, type ServiceOptions } from './answers.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../options.ts';
+import { openNodes, printOutcome, type ServiceOptions } from './answers.ts';
 
 interface DrainOptions extends ServiceOptions {
   readonly perSecond: number;
@@ -19,7 +19,7 @@ export function drainNode(node: string, options: DrainOptions, output: Output): 
     const { nodes } = await writer.listNodes({ service });
     const found = nodes.find((one) => one.node === node);
     if (found === undefined) {
-      return printAnswer({ outcome: 'unknown-node' }, 'drained', { json, output, about: node });
+      return printOutcome({ outcome: 'unknown-node' }, 'drained', { json, output, about: node });
     }
     if (dryRun) {
       output.log(json ? JSON.stringify({ node, users: found.load }) : `${found.load} users are on ${node}`);
@@ -27,7 +27,7 @@ export function drainNode(node: string, options: DrainOptions, output: Output): 
     }
     if (found.load > 0 && openNodes(nodes, node).length === 0) {
       output.error(`no other node has capacity for the ${found.load} users of ${node}: add one first`);
-      return EXIT_FAULT;
+      return EXIT_FAILURE;
     }
     await writer.updateNode({ service, node, closed: true });
     const progress = progressLine(options);
@@ -51,7 +51,7 @@ interface Move {
 }
 
 async function moveUsers(writer: NodeWriter, { service, node, perSecond, printProgress }: Move): Promise<number> {
-  const usersMax = Math.min(perSecond, UNASSIGNED_AT_ONCE_MAX);
+  const usersMax = Math.min(perSecond, UNASSIGN_BATCH_MAX);
   let moved = 0;
   let after: string | undefined;
   do {

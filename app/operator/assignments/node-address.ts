@@ -10,8 +10,8 @@ const ADDRESS_CHARACTERS_MAX = 255;
  * Validates and normalizes the URL of a new node: lowercase host, no default port and no trailing slash.
  * @throws InvalidArgumentError that describes the problem
  */
-export function newNodeAddress(typed: string): string {
-  const text = typed.trim();
+export function newNodeAddress(input: string): string {
+  const text = input.trim();
   const url = /^https?:\/\//i.test(text) ? URL.parse(text) : null;
   if (url === null)
     throw new InvalidArgumentError(
@@ -25,14 +25,14 @@ export function newNodeAddress(typed: string): string {
 }
 
 /** Normalizes the URL of an existing node, given as `nodes list` prints it or in any form that `nodes add` accepts. */
-export function knownNodeAddress(typed: string): string {
-  const text = typed.trim();
+export function knownNodeAddress(input: string): string {
+  const text = input.trim();
   return (URL.parse(text)?.href ?? text).replace(/\/+$/, '');
 }
 
 /** Parses a user's address. @throws InvalidArgumentError if it is malformed */
-export function userAddress(typed: string): string {
-  const address = typed.trim();
+export function userAddress(input: string): string {
+  const address = input.trim();
   if (/^[^@\s]+@[^@\s]+$/.test(address) && address.length <= ADDRESS_CHARACTERS_MAX) return address;
   throw new InvalidArgumentError('It must be an email address or a service user id (UID@HOST).');
 }

@@ -26,7 +26,7 @@ export interface NodeRequest {
  * @returns the response status, and whether the response came from a storage server.
  * @throws Error on a connection failure or timeout
  */
-export async function askNode({
+export async function requestStorageNode({
   method,
   path,
   service,

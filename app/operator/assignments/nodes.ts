@@ -4,8 +4,8 @@ import { secretsLine } from '../../assignments/node-secrets.ts';
 import { withNewNodeSecret, withNodeSecret, withoutPendingSecret } from '../../assignments/signing-secret.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
-import { EXIT_FAULT, EXIT_OK, type Output } from '../options.ts';
-import { printAnswer, type ServiceOptions } from './answers.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../options.ts';
+import { printOutcome, type ServiceOptions } from './answers.ts';
 import { changeNodeSecrets } from './signing-secret-store.ts';
 
 const COLUMNS = ['node', 'users', 'capacity', 'state'] as const;
@@ -46,14 +46,14 @@ export function addNode(
     );
     const added = await writer.addNode({ service, node, capacity });
     const line = secretsLine(secret.nodeSecrets, node);
-    if (json) return printAnswer({ ...added, secretsLine: line }, 'added', { json, output, about: node });
+    if (json) return printOutcome({ ...added, secretsLine: line }, 'added', { json, output, about: node });
     const isKnown = added.outcome === 'known-node';
-    if (added.outcome !== 'added' && !isKnown) return printAnswer(added, 'added', { json, output, about: service });
+    if (added.outcome !== 'added' && !isKnown) return printOutcome(added, 'added', { json, output, about: service });
     if (isKnown)
       output.error(`node ${node} already exists: change it with picl-idp nodes update. Its secret is still:`);
     else output.log("added; put this line in the node's secrets file, or use its last part as the master secret:");
     output.log(line);
-    return isKnown ? EXIT_FAULT : EXIT_OK;
+    return isKnown ? EXIT_FAILURE : EXIT_OK;
   });
 }
 
@@ -63,26 +63,26 @@ export async function updateNode(
   output: Output,
 ): Promise<number> {
   const { service, capacity, closed, down, json } = options;
-  const answer = await withDbwriters(options, (writer) => writer.updateNode({ service, node, capacity, closed, down }));
-  return printAnswer(answer, 'updated', { json, output, about: node });
+  const result = await withDbwriters(options, (writer) => writer.updateNode({ service, node, capacity, closed, down }));
+  return printOutcome(result, 'updated', { json, output, about: node });
 }
 
 /** How long token servers may cache a node's state. */
-const NODES_FRESH_SECONDS = 5;
+const NODE_CACHE_SECONDS = 5;
 
 export async function compromiseNode(node: string, options: ServiceOptions, output: Output): Promise<number> {
   const { service, json } = options;
   const { revoked, renewed } = await withDbwriters(options, async (writer, signingSecret) => {
-    const answer = await writer.revokeNode({ service, node });
+    const result = await writer.revokeNode({ service, node });
     return {
-      revoked: answer,
-      renewed: answer.outcome === 'revoked' ? await renewSecret(signingSecret, node) : undefined,
+      revoked: result,
+      renewed: result.outcome === 'revoked' ? await renewSecret(signingSecret, node) : undefined,
     };
   });
   if (renewed === undefined || json)
-    return printAnswer({ ...revoked, ...renewed }, 'revoked', { json, output, about: node });
+    return printOutcome({ ...revoked, ...renewed }, 'revoked', { json, output, about: node });
   output.log(
-    `token servers stop issuing tokens for ${node} within ${NODES_FRESH_SECONDS} s; its users get other nodes at their next sign-in`,
+    `token servers stop issuing tokens for ${node} within ${NODE_CACHE_SECONDS} s; its users get other nodes at their next sign-in`,
   );
   output.log(
     'the node accepts existing tokens until they expire or its secrets are replaced. The storage service of `npm start` replaces its secrets within 10 s; on any other node, do this now:',
@@ -134,9 +134,9 @@ export function removeNode(
       // The node is not removed. Recount so that users who have left do not use up its capacity.
       await writer.recountNodes({ service });
       output.error(`${node} has data of ${load} users: drain and purge it first, or use --force`);
-      return EXIT_FAULT;
+      return EXIT_FAILURE;
     }
-    const code = printAnswer(await writer.removeNode({ service, node }), 'removed', { json, output, about: node });
+    const code = printOutcome(await writer.removeNode({ service, node }), 'removed', { json, output, about: node });
     // Drop any pending secret, or a box would keep probing the node. Do this for an already removed node too, in case
     // it failed earlier.
     if (signingSecret !== '')

@@ -4,9 +4,9 @@ import { signingSecretOf } from '../../assignments/node-secrets.ts';
 import type { SigningSecret } from '../../assignments/signing-secret.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
-import { EXIT_FAULT, EXIT_OK, type Output, progressLine } from '../options.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../options.ts';
 import type { ServiceOptions } from './answers.ts';
-import { askNode } from './node-request.ts';
+import { requestStorageNode } from './node-request.ts';
 import { readSigningSecret } from './signing-secret-store.ts';
 
 interface PurgeOptions extends ServiceOptions {
@@ -16,27 +16,27 @@ interface PurgeOptions extends ServiceOptions {
 }
 
 const DAY_MS = 86_400_000;
-const ROWS_AT_ONCE = 20;
-const REQUEST_MS_MAX = 60_000;
+const PAGE_SIZE = 20;
+const REQUEST_TIMEOUT_MS = 60_000;
 /** A node is skipped after this many consecutive failures, because it is down or has the wrong secret. */
 const FAILURES_MAX = 5;
 
-type Left = Extract<Awaited<ReturnType<NodeWriter['listLeftData']>>, { outcome: 'listed' }>['data'][number];
-type Fate = 'deleted' | 'forgotten' | 'left' | 'failed';
+type AbandonedData = Extract<Awaited<ReturnType<NodeWriter['listLeftData']>>, { outcome: 'listed' }>['data'][number];
+type PurgeOutcome = 'deleted' | 'forgotten' | 'left' | 'failed';
 
 /** @returns the exit code, which is 1 if any deletion failed. */
 export async function purge(options: PurgeOptions, output: Output): Promise<number> {
   const { service, olderThan, dryRun, json } = options;
   const leftBefore = Date.now() - olderThan * DAY_MS;
-  const counts: Record<Fate, number> = { deleted: 0, forgotten: 0, left: 0, failed: 0 };
+  const counts: Record<PurgeOutcome, number> = { deleted: 0, forgotten: 0, left: 0, failed: 0 };
   const failures = new Map<string, number>();
   const progress = progressLine(options);
   await withDbwriters(options, async (writer, signingSecret) => {
     const secret = await readSigningSecret(signingSecret);
-    for await (const left of leftData(writer, { service, leftBefore })) {
-      const fate = dryRun ? 'left' : await purgeOne(left, { secret, failures, options, output });
-      counts[fate] += 1;
-      if (fate === 'deleted' || fate === 'forgotten') {
+    for await (const left of listAbandonedData(writer, { service, leftBefore })) {
+      const outcome = dryRun ? 'left' : await purgeOne(left, { secret, failures, options, output });
+      counts[outcome] += 1;
+      if (outcome === 'deleted' || outcome === 'forgotten') {
         const { uid, cursor } = left;
         await writer.forgetData({ service, uid, cursor });
       }
@@ -47,28 +47,31 @@ export async function purge(options: PurgeOptions, output: Output): Promise<numb
   });
   progress.end();
   output.log(json ? JSON.stringify(counts) : countsText(counts, dryRun));
-  return counts.failed > 0 ? EXIT_FAULT : EXIT_OK;
+  return counts.failed > 0 ? EXIT_FAILURE : EXIT_OK;
 }
 
-function countsText({ deleted, forgotten, left, failed }: Readonly<Record<Fate, number>>, dryRun: boolean): string {
+function countsText(
+  { deleted, forgotten, left, failed }: Readonly<Record<PurgeOutcome, number>>,
+  dryRun: boolean,
+): string {
   if (dryRun) return `data of ${left} users would be deleted`;
   const others = `${forgotten} dropped with their nodes, ${left} left on nodes that are down, ${failed} failed`;
   return `data of ${deleted} users deleted, ${others}`;
 }
 
-async function* leftData(
+async function* listAbandonedData(
   writer: NodeWriter,
-  asked: { readonly service: string; readonly leftBefore: number },
-): AsyncGenerator<Left> {
+  request: { readonly service: string; readonly leftBefore: number },
+): AsyncGenerator<AbandonedData> {
   let after: string | undefined;
   do {
-    const { data } = await writer.listLeftData({ ...asked, after, rowsMax: ROWS_AT_ONCE });
+    const { data } = await writer.listLeftData({ ...request, after, rowsMax: PAGE_SIZE });
     yield* data;
     after = data.at(-1)?.cursor;
   } while (after !== undefined);
 }
 
-interface PurgeParts {
+interface PurgeContext {
   readonly secret: SigningSecret;
   /** Consecutive failures per node. */
   readonly failures: Map<string, number>;
@@ -76,7 +79,10 @@ interface PurgeParts {
   readonly output: Output;
 }
 
-async function purgeOne(left: Left, { secret, failures, options, output }: PurgeParts): Promise<Fate> {
+async function purgeOne(
+  left: AbandonedData,
+  { secret, failures, options, output }: PurgeContext,
+): Promise<PurgeOutcome> {
   const { node, isNodeDown } = left;
   if (node === undefined) return 'forgotten';
   if (isNodeDown) return options.force ? 'forgotten' : 'left';
@@ -98,15 +104,15 @@ async function purgeOne(left: Left, { secret, failures, options, output }: Purge
 
 /** Deletes all of a user's data on the node. @throws Error unless the node confirms that the data is gone. */
 async function deleteData(
-  left: Left & { readonly node: string },
+  left: AbandonedData & { readonly node: string },
   { metricsKey, nodeSecrets }: SigningSecret,
   service: string,
 ): Promise<void> {
   const secret = signingSecretOf(nodeSecrets, left.node, Date.now() / 1000);
   if (secret === undefined) throw new Error('the node has no secret');
   const user = { ...left, generation: BigInt(left.generation), keysChangedAt: BigInt(left.keysChangedAt) };
-  const asked = { method: 'DELETE', path: '', service, user, secret, metricsKey, msMax: REQUEST_MS_MAX } as const;
-  const { status, isStorage } = await askNode(asked);
+  const request = { method: 'DELETE', path: '', service, user, secret, metricsKey, msMax: REQUEST_TIMEOUT_MS } as const;
+  const { status, isStorage } = await requestStorageNode(request);
   if (status !== 200 && status !== 404) throw new Error(`the node responded with ${status}`);
   if (!isStorage) throw new Error(`the ${status} response did not come from a storage server`);
 }

@@ -1,15 +1,15 @@
 /** Activates a storage node's new secret once the node accepts it, whether or not it still accepts the old one. */
 
 import { pendingSecrets, withAcceptedSecret } from '../../assignments/signing-secret.ts';
-import { askNode, type NodeRequest } from './node-request.ts';
+import { type NodeRequest, requestStorageNode } from './node-request.ts';
 import { changeNodeSecrets, readSigningSecret } from './signing-secret-store.ts';
 
-const ASK_MS_MAX = 10_000;
+const PROBE_TIMEOUT_MS = 10_000;
 /** A nonexistent user, so that the probe cannot touch real data. */
-const NOBODY = { uid: 0, email: 'nobody@picl-idp', generation: 0n, keysChangedAt: 0n, clientState: '' };
+const PROBE_USER = { uid: 0, email: 'nobody@picl-idp', generation: 0n, keysChangedAt: 0n, clientState: '' };
 
 /** The reason why a node's new secret cannot be activated yet. */
-interface Obstacle {
+interface ProbeFailure {
   readonly text: string;
   /** True if the node rejected the secret. False if the probe was inconclusive. */
   readonly isRefusal: boolean;
@@ -20,17 +20,17 @@ interface Obstacle {
  * @param reference the token servers' signing secret.
  * @returns the probe failure, or undefined if the newest secret is active.
  */
-export async function takeUpSecret(
+export async function tryActivateSecret(
   reference: string,
   { node, service }: { readonly node: string; readonly service: string },
-): Promise<Obstacle | undefined> {
+): Promise<ProbeFailure | undefined> {
   const signing = await readSigningSecret(reference);
   const secret = pendingSecrets(signing).get(node);
   if (secret === undefined) return undefined;
   const { metricsKey } = signing;
-  const obstacle = await obstacleOf({ service, secret, metricsKey, user: { ...NOBODY, node } });
-  if (obstacle === undefined) await signWithNewSecret(reference, { node, secret });
-  return obstacle;
+  const failure = await probeNode({ service, secret, metricsKey, user: { ...PROBE_USER, node } });
+  if (failure === undefined) await signWithNewSecret(reference, { node, secret });
+  return failure;
 }
 
 /** Activates a node's new secret, so that token servers sign with it. */
@@ -43,16 +43,16 @@ export async function signWithNewSecret(
   );
 }
 
-async function obstacleOf(
-  asked: Pick<NodeRequest, 'service' | 'secret' | 'metricsKey' | 'user'>,
-): Promise<Obstacle | undefined> {
-  const unknown = (text: string): Obstacle => ({ text, isRefusal: false });
+async function probeNode(
+  request: Pick<NodeRequest, 'service' | 'secret' | 'metricsKey' | 'user'>,
+): Promise<ProbeFailure | undefined> {
+  const unknown = (text: string): ProbeFailure => ({ text, isRefusal: false });
   try {
-    const { status, isStorage } = await askNode({
-      ...asked,
+    const { status, isStorage } = await requestStorageNode({
+      ...request,
       method: 'GET',
       path: '/info/collections',
-      msMax: ASK_MS_MAX,
+      msMax: PROBE_TIMEOUT_MS,
     });
     if (status === 401) return { text: 'it does not accept the new secret yet (401)', isRefusal: true };
     if (status !== 200) return unknown(`it responded with ${status}`);

@@ -10,7 +10,7 @@ import { bounded, using } from '../aws.ts';
 
 const FILE = 'file:';
 const MANAGED = 'secretsmanager:';
-const CHANGES_MAX = 5;
+const MAX_ATTEMPTS = 5;
 
 /** @throws Error when the reference is missing, or the secret cannot be read. */
 export function readSigningSecret(reference: string): Promise<SigningSecret> {
@@ -28,7 +28,7 @@ export async function changeNodeSecrets(
   node: string,
   change: (secret: SigningSecret) => SigningSecret,
 ): Promise<SigningSecret> {
-  for (let changes = 0; changes < CHANGES_MAX; changes += 1) {
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
     const before = await readSigningSecret(reference);
     const changed = change(before);
     if (changed === before) return before;

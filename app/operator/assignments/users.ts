@@ -4,19 +4,19 @@ import { keptUser, parseAccountUser } from '../../assignments/account-users.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
-import { EXIT_FAULT, EXIT_OK, type Output } from '../options.ts';
-import { openNodes, printAnswer, type ServiceOptions } from './answers.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../options.ts';
+import { openNodes, printOutcome, type ServiceOptions } from './answers.ts';
 
 /** Matches the service user id of an account: UID@HOST. */
-const OF_ACCOUNT = /^[0-9a-f]{32}@/i;
+const ACCOUNT_USER_ID = /^[0-9a-f]{32}@/i;
 
 export function showUser(typed: string, options: ServiceOptions, output: Output): Promise<number> {
   const { service, json } = options;
   return withUser({ typed, options, output }, async (writer, email) => {
     const user = await writer.showUser({ service, email });
-    if (user.outcome !== 'known') return printAnswer(user, 'known', { json, output, about: typed });
+    if (user.outcome !== 'known') return printOutcome(user, 'known', { json, output, about: typed });
     const kept = await keptData(writer, { service, email });
-    if (json) return printAnswer(kept.length > 0 ? { ...user, kept } : user, 'known', { json, output, about: typed });
+    if (json) return printOutcome(kept.length > 0 ? { ...user, kept } : user, 'known', { json, output, about: typed });
     const { uid, node, generation, keysChangedAt, retired } = user;
     output.log(`address    ${email}`);
     output.log(`number     ${uid}`);
@@ -52,7 +52,7 @@ export function switchUser(
   return withUser({ typed, options, output }, async (writer, email) => {
     const switched = await writer.switchUser({ service, email, set });
     if (switched.outcome !== 'switched' || json)
-      return printAnswer(switched, 'switched', { json, output, about: typed });
+      return printOutcome(switched, 'switched', { json, output, about: typed });
     output.log(
       `switched: the next token is for number ${switched.uid}, and each device merges its data into that set. The other set is kept as set ${set}`,
     );
@@ -74,7 +74,7 @@ export function pinUser(
   const { service, json } = options;
   return withUser({ typed, options, output }, async (writer, email) => {
     const pinned = await writer.pinUser({ service, email, node });
-    return printAnswer(pinned, 'pinned', { json, output, about: pinned.outcome === 'unknown-node' ? node : typed });
+    return printOutcome(pinned, 'pinned', { json, output, about: pinned.outcome === 'unknown-node' ? node : typed });
   });
 }
 
@@ -84,10 +84,10 @@ export function migrateUser(typed: string, options: ServiceOptions, output: Outp
   return withUser({ typed, options, output }, async (writer, email) => {
     const user = await writer.showUser({ service, email });
     if (user.outcome !== 'known' || user.retired)
-      return printAnswer({ outcome: 'unknown-user' }, 'unassigned', { json, output, about: typed });
+      return printOutcome({ outcome: 'unknown-user' }, 'unassigned', { json, output, about: typed });
     // An already unassigned user gets a new node at the next sign-in.
     if (user.node === undefined)
-      return printAnswer({ outcome: 'unassigned' }, 'unassigned', { json, output, about: typed });
+      return printOutcome({ outcome: 'unassigned' }, 'unassigned', { json, output, about: typed });
     const { nodes } = await writer.listNodes({ service });
     const [other] = openNodes(nodes, user.node);
     if (other === undefined) {
@@ -96,12 +96,12 @@ export function migrateUser(typed: string, options: ServiceOptions, output: Outp
         output.error(
           `no other node has capacity: ${typed} stays on ${user.node}, and nothing was changed. To force a new upload to the same node: picl-idp users pin ${typed} ${user.node}`,
         );
-      return EXIT_FAULT;
+      return EXIT_FAILURE;
     }
     const pinned = await writer.pinUser({ service, email, node: other.node });
     if (pinned.outcome !== 'pinned' || json) {
-      const answer = pinned.outcome === 'pinned' ? { outcome: 'unassigned', node: other.node } : pinned;
-      return printAnswer(answer, 'unassigned', { json, output, about: typed });
+      const result = pinned.outcome === 'pinned' ? { outcome: 'unassigned', node: other.node } : pinned;
+      return printOutcome(result, 'unassigned', { json, output, about: typed });
     }
     output.log(`unassigned from ${user.node}: the next token is for ${other.node}, and Firefox uploads all data there`);
     return EXIT_OK;
@@ -110,7 +110,7 @@ export function migrateUser(typed: string, options: ServiceOptions, output: Outp
 
 export function retireUser(typed: string, options: ServiceOptions, output: Output): Promise<number> {
   return withUser({ typed, options, output }, async (writer, email) =>
-    printAnswer(await writer.retireUser({ email }), 'retired', { json: options.json, output, about: typed }),
+    printOutcome(await writer.retireUser({ email }), 'retired', { json: options.json, output, about: typed }),
   );
 }
 
@@ -123,7 +123,7 @@ function withUser(
     const email = await serviceAddress(writer, { typed, service: options.service });
     const { json } = options;
     return email === undefined
-      ? printAnswer({ outcome: 'unknown-user' }, 'known', { json, output, about: typed })
+      ? printOutcome({ outcome: 'unknown-user' }, 'known', { json, output, about: typed })
       : run(writer, email);
   });
 }
@@ -133,7 +133,7 @@ async function serviceAddress(
   writer: NodeWriter,
   { typed, service }: { readonly typed: string; readonly service: string },
 ): Promise<string | undefined> {
-  if (OF_ACCOUNT.test(typed)) return typed.toLowerCase();
+  if (ACCOUNT_USER_ID.test(typed)) return typed.toLowerCase();
   // Other issuers may certify plain email addresses, which then serve as user ids.
   if ((await writer.showUser({ service, email: typed })).outcome === 'known') return typed;
   const found = await writer.findAccount({ email: typed }).catch((error: unknown) => {

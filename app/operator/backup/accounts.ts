@@ -12,7 +12,8 @@ export const ACCOUNT_TABLES = ['kysely_migration', 'accounts', 'users'];
 
 /** Whether the database is intact, has a supported schema, and is the source of the backed-up `copy`. */
 export async function isSameStore(file: string, copy: string): Promise<boolean> {
-  if (!isSound(file) || !hasTables(file, ['kysely_migration']) || madeAt(file) !== madeAt(copy)) return false;
+  if (!isSound(file) || !hasTables(file, ['kysely_migration']) || readCreationTime(file) !== readCreationTime(copy))
+    return false;
   return hasKnownSchema(file);
 }
 
@@ -34,7 +35,7 @@ export async function hasKnownSchema(file: string): Promise<boolean> {
  * Decrypts every account.
  * @returns the account count, and the uids that the keyring cannot decrypt. Those users cannot sign in.
  */
-export function openAccounts(
+export function decryptAccounts(
   file: string,
   keyring: SealingKeyring,
 ): { readonly count: number; readonly unopened: ReadonlySet<string> } {
@@ -57,7 +58,7 @@ export function openAccounts(
 }
 
 /** Returns the time of the first migration, which distinguishes a recreated database from the original. */
-function madeAt(file: string): string {
+function readCreationTime(file: string): string {
   using database = new DatabaseSync(file, { readOnly: true });
   return String(database.prepare('SELECT min(timestamp) AS time FROM kysely_migration').get()?.['time']);
 }
@@ -68,7 +69,7 @@ function madeAt(file: string): string {
  * @param now ms since the epoch
  * @throws MigrationRefused if a newer release wrote the database
  */
-export async function endAllCredentials(file: string, now: number): Promise<void> {
+export async function revokeAllCredentials(file: string, now: number): Promise<void> {
   const { database, close } = openSqlite({ file, readOnly: false });
   try {
     await migrateToLatest(database);

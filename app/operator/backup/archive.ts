@@ -8,17 +8,17 @@ import { pipeline, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { constants, createGunzip, createGzip } from 'node:zlib';
 import {
-  type BackupContents,
+  type BackupManifest,
   BackupRefused,
   bytesMaxOf,
-  CONTENTS_FILE,
-  checkContents,
+  checkManifest,
   FILES_MAX,
+  MANIFEST_FILE,
   NOT_A_BACKUP,
-  parseContents,
+  parseManifest,
   quoted,
 } from './contents.ts';
-import { needRoom } from './disk.ts';
+import { checkFreeSpace } from './disk.ts';
 import { DATABASES, realPathOf } from './layout.ts';
 import { makeFolder, type Owner } from './ownership.ts';
 import { readTar, TAR_END, type TarFile, tarHeader, tarPadding } from './tar.ts';
@@ -66,9 +66,9 @@ interface UnpackOptions {
 }
 
 /** Unpacks a backup, and checks its files against its manifest. @throws BackupRefused */
-export async function unpackInto(folder: string, { source, owner, onBytes }: UnpackOptions): Promise<BackupContents> {
+export async function unpackInto(folder: string, { source, owner, onBytes }: UnpackOptions): Promise<BackupManifest> {
   const hashes = new Map<string, string>();
-  let contents: BackupContents | undefined;
+  let contents: BackupManifest | undefined;
   try {
     for await (const file of withoutAppleDoubles(readTar(decompressed(source, onBytes)))) {
       const { name } = file;
@@ -77,7 +77,7 @@ export async function unpackInto(folder: string, { source, owner, onBytes }: Unp
       const path = realPathOf(join(folder, name));
       makeFolder(dirname(path), owner);
       hashes.set(name, await writeEntry(file, path));
-      if (name === CONTENTS_FILE) contents = parseContents(await readFile(path, 'utf8'));
+      if (name === MANIFEST_FILE) contents = parseManifest(await readFile(path, 'utf8'));
     }
   } catch (cause) {
     const isZlibError = String((cause as NodeJS.ErrnoException).code).startsWith('Z_');
@@ -86,7 +86,7 @@ export async function unpackInto(folder: string, { source, owner, onBytes }: Unp
     source.destroy();
   }
   if (contents === undefined) throw new BackupRefused('it is not a picl-idp backup');
-  checkContents(contents, hashes);
+  checkManifest(contents, hashes);
   return contents;
 }
 
@@ -100,7 +100,7 @@ async function* withoutAppleDoubles(files: AsyncIterable<TarFile>): AsyncGenerat
 /** @param contents the manifest, if it has been read. It comes first, except in backups of release 3c2abfa. */
 function checkIsExpected(
   name: string,
-  { seen, contents }: { readonly seen: ReadonlyMap<string, string>; readonly contents: BackupContents | undefined },
+  { seen, contents }: { readonly seen: ReadonlyMap<string, string>; readonly contents: BackupManifest | undefined },
 ): void {
   if (seen.has(name)) throw new BackupRefused(`it has ${name} twice`);
   if (seen.size === FILES_MAX) throw new BackupRefused(`it has more than ${FILES_MAX} files`);
@@ -117,7 +117,7 @@ function checkEntry({ name, size }: Pick<TarFile, 'name' | 'size'>): void {
 /** @returns the SHA-256 of the file, in hex */
 async function writeEntry({ name, size, content }: TarFile, path: string): Promise<string> {
   const isDatabase = DATABASES.includes(name);
-  if (isDatabase) await needRoom(dirname(path), size);
+  if (isDatabase) await checkFreeSpace(dirname(path), size);
   const hash = createHash('sha256');
   const file = await open(path, 'wx', 0o600);
   try {

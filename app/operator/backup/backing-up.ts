@@ -8,12 +8,12 @@ import { lockForWriting } from '../../storage/sql/dialect/sqlite.ts';
 import { type Output, progressLine } from '../options.ts';
 import { packFiles } from './archive.ts';
 import { checkRestorable, flawOf, notesOn, type Summary } from './checking.ts';
-import { BACKUPS_FILE, BackupRefused, CONTENTS_FILE, PLAIN_FOLDERS, quoted, writeContents } from './contents.ts';
+import { BACKUPS_FILE, BackupRefused, MANIFEST_FILE, PLAIN_FOLDERS, quoted, writeManifest } from './contents.ts';
 import { type CopiedFiles, copyData } from './copying.ts';
-import { explainFullDisk, needRoom, sizeText } from './disk.ts';
-import { newBackupId, rememberBackup, withWorkFolder } from './files.ts';
+import { checkFreeSpace, explainFullDisk, sizeText } from './disk.ts';
+import { newBackupId, recordBackup, withWorkFolder } from './files.ts';
 import { ACCOUNTS_FILE, DATABASES, isLink, RECORDS_FILE, realPathOf, refuseBrokenLink } from './layout.ts';
-import { percentOf } from './progress.ts';
+import { createProgressReporter } from './progress.ts';
 import { flushToDisk, isInterrupted } from './replacing.ts';
 import { PIPE, refuseTerminalOutput, writeToStandardOutput } from './streams.ts';
 
@@ -29,15 +29,18 @@ export async function backUp(file: string, { data, json }: BackupOptions, output
   // When writing to stdout, this path only determines the work folder.
   const target = isPipe ? join(tmpdir(), 'picl-idp-backup') : resolve(file);
   if (isPipe) refuseTerminalOutput();
-  refuseStore(folder);
-  if (!isPipe) refuseTarget(target);
+  checkSourceFolder(folder);
+  if (!isPipe) checkTarget(target);
   const progress = progressLine({ json });
   const all = [...databaseStats(folder), ...databaseStats(folder, '-wal')].reduce((sum, { size }) => sum + size, 0);
   const { madeAt, leftOut, summary, bytes } = await withWorkFolder(target, async (work) => {
-    await needRoom(dirname(target), all);
+    await checkFreeSpace(dirname(target), all);
     const copy = join(work, 'copy');
     const copied = await copyAll(folder, { copy, progress });
-    const archive = packFiles(copy, { names: copied.names, onBytes: percentOf(progress, { what: 'compressed', all }) });
+    const archive = packFiles(copy, {
+      names: copied.names,
+      onBytes: createProgressReporter(progress, { what: 'compressed', all }),
+    });
     return {
       ...copied,
       bytes: await (isPipe ? writeToStandardOutput(archive) : writeTarget(archive, { work, target })),
@@ -80,17 +83,17 @@ async function copyAll(
   const madeAt = Date.now();
   const inodes = () => databaseStats(folder).map(({ ino }) => ino);
   const before = inodes();
-  const copied = await copyData(folder, copy, percentOf(progress, { what: 'copied', all: 1 }));
+  const copied = await copyData(folder, copy, createProgressReporter(progress, { what: 'copied', all: 1 }));
   progress.print('checking');
   const summary = await checkRestorable(copy);
   if (isInterrupted(folder) || inodes().join() !== before.join())
     throw new Error(`the databases in ${folder} were replaced during the backup: run it again`);
   // Record the id only after copying, so a folder that lists a backup is always at least as new as that backup.
-  await rememberBackup(folder, id);
+  await recordBackup(folder, id);
   await writeFile(join(copy, BACKUPS_FILE), await readFile(join(folder, BACKUPS_FILE)));
   const names = [BACKUPS_FILE, ...copied.names];
-  await writeContents(copy, { id, madeAt, names });
-  return { madeAt, summary, leftOut: copied.leftOut, names: [CONTENTS_FILE, ...names] };
+  await writeManifest(copy, { id, madeAt, names });
+  return { madeAt, summary, leftOut: copied.leftOut, names: [MANIFEST_FILE, ...names] };
 }
 
 /** Writes the archive, and renames it to the target once it is complete and durable. @returns its size in bytes */
@@ -101,19 +104,19 @@ async function writeTarget(
   const partial = join(work, 'archive');
   await writeFile(partial, archive, { flag: 'wx', mode: 0o600 });
   flushToDisk(partial);
-  refuseTarget(target);
+  checkTarget(target);
   await rename(partial, target);
   flushToDisk(dirname(target));
   return (await stat(target)).size;
 }
 
-function refuseTarget(target: string): void {
+function checkTarget(target: string): void {
   if (existsSync(target) || isLink(target)) throw new Error(`${target} exists and will not be overwritten`);
   if (!existsSync(dirname(target))) throw new Error(`the destination folder ${dirname(target)} does not exist`);
 }
 
 /** @throws Error unless the folder holds the complete data of a box that uses SQLite */
-function refuseStore(folder: string): void {
+function checkSourceFolder(folder: string): void {
   if (isInterrupted(folder)) throw new Error(`a restore into ${folder} was interrupted: start the box to complete it`);
   for (const name of [...DATABASES, ...PLAIN_FOLDERS]) refuseBrokenLink(join(folder, name));
   // The box writes the `.expected` marker once it has a storage service.
@@ -123,11 +126,11 @@ function refuseStore(folder: string): void {
       `${join(folder, RECORDS_FILE)} is missing, so a backup would have no Sync data: put it back first, or delete ${RECORDS_FILE}* if it is no longer needed`,
     );
   const hasAccounts = existsSync(join(folder, ACCOUNTS_FILE));
-  const hasRing = existsSync(join(folder, 'ring'));
+  const hasCassandra = existsSync(join(folder, 'ring'));
   // A box that has been run with both stores may have a stale SQLite database.
-  const usesRing = hasRing && (!hasAccounts || (isLocked(folder, 'box') && !isLocked(folder, ACCOUNTS_FILE)));
-  if (hasAccounts && !usesRing) return;
-  if (usesRing)
+  const usesCassandra = hasCassandra && (!hasAccounts || (isLocked(folder, 'box') && !isLocked(folder, ACCOUNTS_FILE)));
+  if (hasAccounts && !usesCassandra) return;
+  if (usesCassandra)
     throw new Error(`the box on ${folder} has its accounts in Cassandra, and only those in SQLite can be backed up`);
   if (existsSync(join(folder, 'secrets')))
     throw new Error(`${join(folder, ACCOUNTS_FILE)} is missing: put it back first`);

@@ -8,7 +8,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { signingSecretSchema } from '../../assignments/signing-secret.ts';
 import { readPairSecrets, SecretUnavailable } from '../../platform/secrets.ts';
 import { openRecords } from '../../syncstorage/store/database.ts';
-import { ACCOUNT_TABLES, hasKnownSchema, openAccounts, usersWithData } from './accounts.ts';
+import { ACCOUNT_TABLES, decryptAccounts, hasKnownSchema, usersWithData } from './accounts.ts';
 import { BackupRefused } from './contents.ts';
 import { damageOf, hasTables, immutable } from './databases.ts';
 import { keyringIn } from './keyrings.ts';
@@ -53,7 +53,7 @@ export async function checkRestorable(copy: string): Promise<Summary> {
   const accountsFile = immutable(join(copy, ACCOUNTS_FILE));
   const keyring = await keyringIn(copy);
   if (keyring === undefined) throw unusable(copy, KEYRING);
-  const { count, unopened } = openAccounts(accountsFile, keyring);
+  const { count, unopened } = decryptAccounts(accountsFile, keyring);
   if (count > 0 && unopened.size === count) throw new BackupRefused(`${KEYRING} opens none of the ${count} accounts`);
   if ((await readSecretFile(join(copy, SIGNING_SECRET), signingSecretSchema)) === undefined)
     throw unusable(copy, SIGNING_SECRET);

@@ -12,7 +12,7 @@ import { ACCOUNTS_FILE, DATABASES } from './layout.ts';
 export const PLAIN_FOLDERS = ['secrets', 'https'] as const;
 /** The file that lists the ids of a data folder's backups, one per line. */
 export const BACKUPS_FILE = 'backups';
-export const CONTENTS_FILE = 'contents.json';
+export const MANIFEST_FILE = 'contents.json';
 /** A typical box has about 15 files. */
 export const FILES_MAX = 256;
 /** The size limit for a secret, a certificate or the manifest. Services read secrets of up to 64 KiB. */
@@ -26,7 +26,7 @@ const QUOTED_CHARACTERS_MAX = 100;
 /** At most 100 characters, which fit into a tar header. */
 const path = z.string().regex(/^(accounts\.sqlite|records\.sqlite|backups|(secrets|https)\/\w[\w.-]{0,91})$/);
 
-const contentsSchema = z.object({
+const manifestSchema = z.object({
   format: z.literal(FORMAT),
   id: z.string().regex(/^[0-9a-f]{32}$/),
   /** The time of the snapshot, in ms since the epoch, up to the largest valid `Date`. */
@@ -34,7 +34,7 @@ const contentsSchema = z.object({
   /** SHA-256 in hex, by path. */
   files: z.record(path, z.string().regex(/^[0-9a-f]{64}$/)),
 });
-export type BackupContents = z.infer<typeof contentsSchema>;
+export type BackupManifest = z.infer<typeof manifestSchema>;
 
 /** The data is damaged or incomplete, is not a backup, or comes from a newer release. */
 export class BackupRefused extends Error {
@@ -47,7 +47,7 @@ export const NOT_A_BACKUP = 'it is damaged, truncated, or not a backup';
 export function bytesMaxOf(file: string): number | undefined {
   if (DATABASES.includes(file)) return Number.POSITIVE_INFINITY;
   if (file === BACKUPS_FILE) return BACKUPS_BYTES_MAX;
-  return file === CONTENTS_FILE || path.safeParse(file).success ? SMALL_FILE_BYTES_MAX : undefined;
+  return file === MANIFEST_FILE || path.safeParse(file).success ? SMALL_FILE_BYTES_MAX : undefined;
 }
 
 /** Untrusted text, made safe for a terminal: short, quoted, and with escapes for everything but printable ASCII. */
@@ -57,21 +57,21 @@ export function quoted(text: string): string {
 }
 
 /** Hashes the named files and writes the manifest to the same folder. */
-export async function writeContents(
+export async function writeManifest(
   folder: string,
-  { id, madeAt, names }: Pick<BackupContents, 'id' | 'madeAt'> & { readonly names: readonly string[] },
+  { id, madeAt, names }: Pick<BackupManifest, 'id' | 'madeAt'> & { readonly names: readonly string[] },
 ): Promise<void> {
   if (names.length >= FILES_MAX)
     throw new BackupRefused(`it has ${names.length} files, and a backup holds fewer than ${FILES_MAX}`);
   const files: Record<string, string> = {};
   for (const name of names) files[name] = await hashOf(join(folder, name));
   // Validate with the same schema that a restore uses.
-  const contents = contentsSchema.parse({ format: FORMAT, id, madeAt, files } satisfies BackupContents);
-  await writeFile(join(folder, CONTENTS_FILE), `${JSON.stringify(contents, null, 2)}\n`, { mode: 0o600 });
+  const contents = manifestSchema.parse({ format: FORMAT, id, madeAt, files } satisfies BackupManifest);
+  await writeFile(join(folder, MANIFEST_FILE), `${JSON.stringify(contents, null, 2)}\n`, { mode: 0o600 });
 }
 
 /** @throws BackupRefused */
-export function parseContents(text: string): BackupContents {
+export function parseManifest(text: string): BackupManifest {
   try {
     const value: unknown = JSON.parse(text);
     const { success, data } = z.object({ format: z.int().gt(FORMAT) }).safeParse(value);
@@ -79,7 +79,7 @@ export function parseContents(text: string): BackupContents {
       throw new BackupRefused(
         `a newer release created it in format ${data.format}; this release reads format ${FORMAT}`,
       );
-    return contentsSchema.parse(value);
+    return manifestSchema.parse(value);
   } catch (cause) {
     if (cause instanceof BackupRefused) throw cause;
     throw new BackupRefused('its manifest is damaged');
@@ -87,11 +87,11 @@ export function parseContents(text: string): BackupContents {
 }
 
 /** Checks that an archive had exactly the files of its manifest. @param hashes by path @throws BackupRefused */
-export function checkContents({ files }: BackupContents, hashes: ReadonlyMap<string, string>): void {
+export function checkManifest({ files }: BackupManifest, hashes: ReadonlyMap<string, string>): void {
   const missing = Object.keys(files).filter((file) => !hashes.has(file));
   if (missing.length > 0) throw new BackupRefused(`it lacks ${missing.join(', ')}`);
   for (const [file, hash] of hashes)
-    if (file !== CONTENTS_FILE && files[file] !== hash) throw new BackupRefused(`${file} in it is damaged`);
+    if (file !== MANIFEST_FILE && files[file] !== hash) throw new BackupRefused(`${file} in it is damaged`);
   if (!hashes.has(ACCOUNTS_FILE)) throw new BackupRefused('it has no accounts');
 }
 

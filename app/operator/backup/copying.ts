@@ -4,15 +4,15 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { backup, DatabaseSync } from 'node:sqlite';
-import { isDamageError } from '../../storage/sql/dialect/sqlite.ts';
+import { isCorruptionError } from '../../storage/sql/dialect/sqlite.ts';
 import { OPERATORS_FILE } from '../operators-file.ts';
 import { BACKUPS_FILE, BackupRefused, bytesMaxOf, PLAIN_FOLDERS } from './contents.ts';
 import { ACCOUNTS_FILE, RECORDS_FILE, refuseBrokenLink } from './layout.ts';
 import { OLD_NODE_SECRETS } from './replacing.ts';
 
-const BUSY_MS_MAX = 5000;
+const BUSY_TIMEOUT_MS = 5000;
 /** Pages copied between progress updates (16 MiB). */
-const PAGES_AT_ONCE = 4096;
+const PAGES_PER_STEP = 4096;
 
 /** Entries of a data folder that are either backed up or not needed for a restore. */
 const KNOWN_NAMES = [...PLAIN_FOLDERS, BACKUPS_FILE, OPERATORS_FILE, OLD_NODE_SECRETS, 'logs', 'ring', 'lost+found'];
@@ -30,9 +30,13 @@ export interface CopiedFiles {
  *
  * The records snapshot is taken just before the accounts snapshot, so every record belongs to a known user. Secrets are
  * copied last, so they include the encryption key of every copied row.
- * @param onPart called with each additional fraction of the databases that was copied. The fractions sum to 1.
+ * @param onProgress called with each additional fraction of the databases that was copied. The fractions sum to 1.
  */
-export async function copyData(folder: string, target: string, onPart: (more: number) => void): Promise<CopiedFiles> {
+export async function copyData(
+  folder: string,
+  target: string,
+  onProgress: (more: number) => void,
+): Promise<CopiedFiles> {
   const names = [RECORDS_FILE, ACCOUNTS_FILE].filter((name) => existsSync(join(folder, name)));
   const snapshots: { readonly name: string; readonly database: DatabaseSync }[] = [];
   try {
@@ -43,13 +47,13 @@ export async function copyData(folder: string, target: string, onPart: (more: nu
     for (const { name, database } of snapshots) {
       let copied = 0;
       await backup(database, join(target, name), {
-        rate: PAGES_AT_ONCE,
+        rate: PAGES_PER_STEP,
         progress: ({ totalPages, remainingPages }) => {
-          onPart((totalPages - remainingPages - copied) / all);
+          onProgress((totalPages - remainingPages - copied) / all);
           copied = totalPages - remainingPages;
         },
       });
-      onPart((pagesOf({ database }) - copied) / all);
+      onProgress((pagesOf({ database }) - copied) / all);
     }
   } finally {
     for (const { database } of snapshots) database.close();
@@ -67,13 +71,13 @@ export async function copyData(folder: string, target: string, onPart: (more: nu
 function openSnapshot(folder: string, name: string): DatabaseSync {
   let database: DatabaseSync | undefined;
   try {
-    database = new DatabaseSync(join(folder, name), { readOnly: true, timeout: BUSY_MS_MAX });
+    database = new DatabaseSync(join(folder, name), { readOnly: true, timeout: BUSY_TIMEOUT_MS });
     // The snapshot starts at the first read, not at BEGIN.
     database.exec('BEGIN; SELECT count(*) FROM sqlite_schema');
     return database;
   } catch (cause) {
     database?.close();
-    if (isDamageError(cause)) throw new BackupRefused(`${name} is damaged`, { cause });
+    if (isCorruptionError(cause)) throw new BackupRefused(`${name} is damaged`, { cause });
     throw new Error(`${join(folder, name)} cannot be opened: a backup needs write access to its folder`, { cause });
   }
 }

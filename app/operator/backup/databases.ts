@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { pathToFileURL } from 'node:url';
-import { isBusyError, isDamageError } from '../../storage/sql/dialect/sqlite.ts';
+import { isBusyError, isCorruptionError } from '../../storage/sql/dialect/sqlite.ts';
 import { quoted } from './contents.ts';
 
 /** How long to wait for a process that outlived its box, and is shutting down. */
@@ -24,7 +24,7 @@ export function damageOf(file: string): string | undefined {
     const result = String(database.prepare('PRAGMA integrity_check(1)').get()?.['integrity_check']);
     return result === 'ok' ? undefined : quoted(result.replace(/^\*\*\*.*\n/, ''));
   } catch (error) {
-    if (isDamageError(error)) return quoted((error as Error).message);
+    if (isCorruptionError(error)) return quoted((error as Error).message);
     throw new Error(`${file} cannot be read`, { cause: error });
   }
 }
@@ -52,6 +52,6 @@ export function recoverDatabase(file: string): void {
     database.exec('PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = FULL; BEGIN EXCLUSIVE; COMMIT');
   } catch (cause) {
     if (isBusyError(cause)) throw new Error(`another process has ${file} open: stop it first`, { cause });
-    if (!isDamageError(cause)) throw new Error(`${file} cannot be opened for writing`, { cause });
+    if (!isCorruptionError(cause)) throw new Error(`${file} cannot be opened for writing`, { cause });
   }
 }

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 const SQLITE_FULL = 13;
 
 /** @throws Error if the folder's disk has less than `bytes` free */
-export async function needRoom(folder: string, bytes: number): Promise<void> {
+export async function checkFreeSpace(folder: string, bytes: number): Promise<void> {
   const { bavail, bsize } = await statfs(folder);
   const free = bavail * bsize;
   if (free < bytes)

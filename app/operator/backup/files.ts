@@ -19,7 +19,7 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /** Runs `step`, then calls `cleanUp`, also after an error or a termination signal. */
 export async function withCleanup<Value>(cleanUp: () => void, step: () => Promise<Value>): Promise<Value> {
-  const leave = (signal: (typeof SIGNALS)[number]) => {
+  const onSignal = (signal: (typeof SIGNALS)[number]) => {
     try {
       cleanUp();
     } finally {
@@ -27,12 +27,12 @@ export async function withCleanup<Value>(cleanUp: () => void, step: () => Promis
     }
   };
   // Not `once`: npx forwards a signal that the process group got too, and the second one must not stop the cleanup.
-  for (const signal of SIGNALS) process.on(signal, leave);
+  for (const signal of SIGNALS) process.on(signal, onSignal);
   try {
     return await step();
   } finally {
     cleanUp();
-    for (const signal of SIGNALS) process.off(signal, leave);
+    for (const signal of SIGNALS) process.off(signal, onSignal);
   }
 }
 
@@ -57,18 +57,18 @@ async function removeLeftovers(target: string): Promise<void> {
   const folder = dirname(target);
   for (const name of await readdir(folder)) {
     if (!WORK_FOLDER.test(name)) continue;
-    const left = join(folder, name);
+    const leftover = join(folder, name);
     // The folder may be shared with other users, as /tmp is.
-    const stats = await lstat(left).catch(ignoreMissing);
+    const stats = await lstat(leftover).catch(ignoreMissing);
     if (stats?.isDirectory() !== true || stats.uid !== process.getuid?.()) continue;
-    if (!name.startsWith(`.${basename(target)}.`) && !existsSync(join(left, `${WORK_LOCK}.writer`))) continue;
+    if (!name.startsWith(`.${basename(target)}.`) && !existsSync(join(leftover, `${WORK_LOCK}.writer`))) continue;
     try {
-      lockForWriting(join(left, WORK_LOCK))();
+      lockForWriting(join(leftover, WORK_LOCK))();
     } catch {
       // The folder belongs to a running backup.
       continue;
     }
-    await rm(left, { recursive: true, force: true });
+    await rm(leftover, { recursive: true, force: true });
   }
 }
 
@@ -82,13 +82,13 @@ export function newBackupId(): string {
 }
 
 /** Whether a backup was made of this folder, whose data is then at least as new as the backup. */
-export async function knowsBackup(folder: string, id: string): Promise<boolean> {
+export async function isBackupRecorded(folder: string, id: string): Promise<boolean> {
   // Match a substring rather than a line, because a power failure may have truncated the previous line.
   return (await readFile(join(folder, BACKUPS_FILE), 'utf8').catch(ignoreMissing))?.includes(id) === true;
 }
 
 /** Records a backup's id in its source folder. Each entry takes 33 bytes. */
-export async function rememberBackup(folder: string, id: string): Promise<void> {
+export async function recordBackup(folder: string, id: string): Promise<void> {
   refuseReadOnly(folder, BACKUPS_FILE);
   const file = realPathOf(join(folder, BACKUPS_FILE));
   const isNew = !existsSync(file);

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import type { SealingKeyring } from '../../accounts/sealing.ts';
 import { keyringOf, keyringSecret, missingKeyId } from '../../dbwriter/keyring.ts';
-import { openAccounts } from './accounts.ts';
+import { decryptAccounts } from './accounts.ts';
 import { BackupRefused } from './contents.ts';
 import { immutable } from './databases.ts';
 import { ACCOUNTS_FILE } from './layout.ts';
@@ -42,10 +42,10 @@ export async function chooseKeyring(options: {
   const candidates = hasAllKeys(own, backedUp) ? keyrings.slice(0, 1) : keyrings.toReversed();
   const [preferred] = candidates;
   if (preferred === undefined) throw new BackupRefused(`it has no usable ${KEYRING}: put a copy into ${folder}`);
-  const restored = openAccounts(immutable(join(staging, ACCOUNTS_FILE)), preferred.keyring);
+  const restored = decryptAccounts(immutable(join(staging, ACCOUNTS_FILE)), preferred.keyring);
   const opensNone = restored.count > 0 && restored.unopened.size === restored.count;
   for (const { from, keyring } of hasNewerAccounts ? candidates : []) {
-    const { unopened } = openAccounts(join(folder, ACCOUNTS_FILE), keyring);
+    const { unopened } = decryptAccounts(join(folder, ACCOUNTS_FILE), keyring);
     // Restoring cannot help an account that is also undecryptable in the backup.
     if ([...unopened].every((uid) => !opensNone && restored.unopened.has(uid)))
       return { from, opensNewerAccounts: true, warnings: warningsOn(unopened) };

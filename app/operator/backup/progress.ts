@@ -7,14 +7,14 @@ import { sizeText } from './disk.ts';
  * Returns a callback that accumulates progress and prints the percentage whenever it changes.
  * @param all the total, in the callback's unit. If it is undefined, the byte count is printed instead.
  */
-export function percentOf(
+export function createProgressReporter(
   line: Pick<ReturnType<typeof progressLine>, 'print'>,
   { what, all }: { readonly what: string; readonly all: number | undefined },
-): (more: number) => void {
+): (increment: number) => void {
   let done = 0;
   let printed = '';
-  return (more) => {
-    done += more;
+  return (increment) => {
+    done += increment;
     const text = all === undefined ? sizeText(done) : `${Math.min(100, Math.floor((100 * done) / all))} %`;
     if (text !== printed) line.print(`${what} ${text}`);
     printed = text;

@@ -34,7 +34,7 @@ interface RestoredRecords {
  * @returns the number of users who get no data back because they deleted it after the backup
  * @throws RecordsRefused if a newer release wrote the records
  */
-export function renewRecords({ file, newerFile, keepsAccounts, users, now }: RestoredRecords): number {
+export function prepareRestoredRecords({ file, newerFile, keepsAccounts, users, now }: RestoredRecords): number {
   using database = openRecords(file);
   if (newerFile !== undefined) database.prepare('ATTACH ? AS newer').run(newerFile);
   const hasNewer = newerFile !== undefined;
@@ -53,10 +53,10 @@ export function renewRecords({ file, newerFile, keepsAccounts, users, now }: Res
       // Keep the revocations of accounts that were deleted or reset since, because their tokens may not have expired.
       database.exec('INSERT OR IGNORE INTO main.revokedUsers SELECT * FROM newer.revokedUsers');
     }
-    if (hasNewer) database.exec(TAKE_TIMES);
-    raiseTimes(database, now);
+    if (hasNewer) database.exec(COPY_TIMESTAMPS);
+    advanceTimestamps(database, now);
     renewSyncIds(database);
-    if (hasNewer) database.exec(TAKE_KEPT);
+    if (hasNewer) database.exec(COPY_KEPT);
     return deleted;
   });
 }
@@ -83,10 +83,10 @@ const DROP_USERS = `INSERT INTO main.deletedCollections (number) SELECT number F
  * Carries over the service's addresses and each user's latest timestamp, so no timestamp is reused even if the clock is
  * behind.
  */
-const TAKE_TIMES = `INSERT OR REPLACE INTO main.addresses (address) SELECT address FROM newer.addresses ORDER BY newer.addresses.rowid;
+const COPY_TIMESTAMPS = `INSERT OR REPLACE INTO main.addresses (address) SELECT address FROM newer.addresses ORDER BY newer.addresses.rowid;
   INSERT INTO main.users (uid, modified) SELECT uid, modified FROM newer.users WHERE true
   ON CONFLICT (uid) DO UPDATE SET modified = max(modified, excluded.modified)`;
-const TAKE_KEPT = `INSERT INTO main.collections (uid, name, modified)
+const COPY_KEPT = `INSERT INTO main.collections (uid, name, modified)
     SELECT uid, name, modified FROM newer.collections WHERE uid IN (SELECT uid FROM kept);
   INSERT INTO main.records (collection, id, modified, sortindex, expires, payload)
     SELECT own.number, id, records.modified, sortindex, expires, payload
@@ -97,7 +97,7 @@ const TAKE_KEPT = `INSERT INTO main.collections (uid, name, modified)
  * Gives each restored collection a new timestamp, so that any sync in progress is rejected and restarts. Records
  * outside `meta` and `crypto` keep their timestamps, because devices use them to resolve conflicts.
  */
-function raiseTimes(database: DatabaseSync, now: number): void {
+function advanceTimestamps(database: DatabaseSync, now: number): void {
   const restored = 'uid IN (SELECT uid FROM main.collections)';
   database.prepare(`UPDATE main.users SET modified = max(?, modified + 1) WHERE ${restored}`).run(now);
   database.exec(`UPDATE main.collections SET modified = (SELECT modified FROM main.users WHERE users.uid = collections.uid);

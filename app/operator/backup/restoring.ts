@@ -8,13 +8,13 @@ import { LockHeld, lockForWriting } from '../../storage/sql/dialect/sqlite.ts';
 import { openRecords, RecordsRefused } from '../../syncstorage/store/database.ts';
 import { hundredthsOf } from '../../syncstorage/times.ts';
 import { type Output, progressLine } from '../options.ts';
-import { endAllCredentials, isSameStore, usersWithData } from './accounts.ts';
+import { isSameStore, revokeAllCredentials, usersWithData } from './accounts.ts';
 import { unpackInto } from './archive.ts';
 import { checkDatabases } from './checking.ts';
-import { BACKUPS_FILE, type BackupContents, BackupRefused, CONTENTS_FILE, PLAIN_FOLDERS } from './contents.ts';
+import { BACKUPS_FILE, type BackupManifest, BackupRefused, MANIFEST_FILE, PLAIN_FOLDERS } from './contents.ts';
 import { immutable, isSound, recoverDatabase } from './databases.ts';
-import { explainFullDisk, needRoom } from './disk.ts';
-import { knowsBackup, withCleanup } from './files.ts';
+import { checkFreeSpace, explainFullDisk } from './disk.ts';
+import { isBackupRecorded, withCleanup } from './files.ts';
 import { chooseKeyring } from './keyrings.ts';
 import {
   ACCOUNTS_FILE,
@@ -26,8 +26,8 @@ import {
   writeMethodOf,
 } from './layout.ts';
 import { giveTo, makeFolder, ownerOf } from './ownership.ts';
-import { percentOf } from './progress.ts';
-import { renewRecords } from './records.ts';
+import { createProgressReporter } from './progress.ts';
+import { prepareRestoredRecords } from './records.ts';
 import { completeRestore, discardStaging, replaceData, startStaging, unstage } from './replacing.ts';
 import { type StagedSecrets, stageSecrets } from './secrets.ts';
 import { type ArchiveSource, openSource } from './streams.ts';
@@ -71,14 +71,14 @@ async function restoreInto(
     const discard = () => discardStaging(folder);
     return await withCleanup(discard, async () => {
       const staging = startStaging(folder);
-      const onBytes = percentOf(progress, { what: 'unpacked', all: source.size });
+      const onBytes = createProgressReporter(progress, { what: 'unpacked', all: source.size });
       const contents = await unpackInto(staging, { source: source.stream, owner: ownerOf(folder), onBytes });
       progress.print('checking');
       await checkDatabases(staging);
       for (const name of DATABASES) recoverDatabase(join(folder, name));
       const prepared = await prepare(staging, { folder, contents });
       // The handler of a signal that arrived during the synchronous steps runs here, before the commit.
-      await needRoomForMounted(folder, staging);
+      await checkSpaceForMounted(folder, staging);
       const replaced = [...replaceData(folder, staging), ...replacedEarlier];
       return { folder, madeAt: new Date(contents.madeAt).toISOString(), ...prepared, replaced };
     });
@@ -125,23 +125,23 @@ interface Prepared extends StagedSecrets {
 /** Turns the unpacked backup into the files to install, and unstages those that the folder keeps. */
 async function prepare(
   staging: string,
-  { folder, contents }: { readonly folder: string; readonly contents: BackupContents },
+  { folder, contents }: { readonly folder: string; readonly contents: BackupManifest },
 ): Promise<Prepared> {
   const now = Date.now();
   const [accountsFile, recordsFile] = [join(folder, ACCOUNTS_FILE), join(folder, RECORDS_FILE)];
   const stagedAccounts = realPathOf(join(staging, ACCOUNTS_FILE));
   // The folder is newer than the backup, unless it has been replaced with an older copy.
-  const isNewer = await knowsBackup(folder, contents.id);
+  const isNewer = await isBackupRecorded(folder, contents.id);
   const hasNewerAccounts = isNewer && (await isSameStore(accountsFile, immutable(stagedAccounts)));
   const keyring = await chooseKeyring({ staging, folder, hasNewerAccounts });
   const areKept = keyring.opensNewerAccounts;
-  if (!areKept) await endAllCredentials(stagedAccounts, now);
+  if (!areKept) await revokeAllCredentials(stagedAccounts, now);
   const secrets = await stageSecrets({ staging, folder, isNewer, areKept, keepsKeyring: keyring.from === 'folder' });
   // A box with external storage has no records in its backup. Any records in the folder then belong to the replaced
   // accounts.
   const hasRecords = contents.files[RECORDS_FILE] !== undefined || (!areKept && existsSync(recordsFile));
   const usersWithDeletedData = hasRecords
-    ? renewRecords({
+    ? prepareRestoredRecords({
         file: realPathOf(join(staging, RECORDS_FILE)),
         newerFile: isNewer && isReadable(recordsFile) ? recordsFile : undefined,
         keepsAccounts: areKept,
@@ -149,7 +149,7 @@ async function prepare(
         now: hundredthsOf(now),
       })
     : 0;
-  for (const name of [CONTENTS_FILE, ...(areKept ? [ACCOUNTS_FILE, BACKUPS_FILE] : [])]) unstage(staging, name);
+  for (const name of [MANIFEST_FILE, ...(areKept ? [ACCOUNTS_FILE, BACKUPS_FILE] : [])]) unstage(staging, name);
   const rollback = areKept ? [] : rollbackWarnings(folder, { isNewer, hasNewerAccounts });
   const warnings = [...rollback, ...keyring.warnings, ...secrets.warnings];
   return { accounts: areKept ? 'kept' : 'restored', ...secrets, warnings, usersWithDeletedData };
@@ -171,10 +171,10 @@ function rollbackWarnings(
 }
 
 /** Checks for space in advance, because a database that is a mount point is copied aside after the commit. */
-async function needRoomForMounted(folder: string, staging: string): Promise<void> {
+async function checkSpaceForMounted(folder: string, staging: string): Promise<void> {
   const replaced = DATABASES.filter((name) => existsSync(join(staging, name))).map((name) => join(folder, name));
   const mounted = replaced.filter((file) => writeMethodOf(file) === 'overwrite');
-  await needRoom(
+  await checkFreeSpace(
     folder,
     mounted.reduce((bytes, file) => bytes + statSync(file).size, 0),
   );

@@ -8,7 +8,7 @@ import { checkRestorable, flawOf, notesOn } from './checking.ts';
 import { BackupRefused } from './contents.ts';
 import { explainFullDisk } from './disk.ts';
 import { withWorkFolder } from './files.ts';
-import { percentOf } from './progress.ts';
+import { createProgressReporter } from './progress.ts';
 import { openSource, PIPE } from './streams.ts';
 
 export async function verify(file: string, { json }: { readonly json: boolean }, output: Output): Promise<void> {
@@ -17,7 +17,7 @@ export async function verify(file: string, { json }: { readonly json: boolean },
   const progress = progressLine({ json });
   const { madeAt, ...summary } = await withWorkFolder(join(tmpdir(), 'picl-idp-verify'), async (work) => {
     const copy = join(work, 'copy');
-    const onBytes = percentOf(progress, { what: 'unpacked', all: size });
+    const onBytes = createProgressReporter(progress, { what: 'unpacked', all: size });
     const contents = await unpackInto(copy, { source: stream, owner: undefined, onBytes });
     progress.print('checking');
     const summary = await checkRestorable(copy);

@@ -2,7 +2,7 @@
 
 import { StoreUnavailable } from '../../storage/errors.ts';
 import type { RingLogin } from './logins.ts';
-import type { RingContact } from './ring-session.ts';
+import type { CqlContact } from './ring-session.ts';
 
 /** Cassandra rejected the username or password. */
 export class LoginRefused extends Error {
@@ -33,9 +33,9 @@ const UNTRUSTED = /^(SELF_SIGNED_CERT|DEPTH_ZERO|UNABLE_TO_|CERT_SIGNATURE)/;
 const OUT_OF_TIME = /^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/;
 
 /** @returns LoginRefused, RingAtFault, or StoreUnavailable if no node responds. */
-export function connectFault(
+export function toConnectError(
   error: unknown,
-  { contact, login }: { contact: RingContact; login?: RingLogin },
+  { contact, login }: { contact: CqlContact; login?: RingLogin },
 ): LoginRefused | StoreUnavailable {
   const reason = innermost(error);
   const endpoint = `${contact.host}:${contact.port}`;

@@ -17,7 +17,7 @@ export interface Clock {
   readonly sleep: (milliseconds: number) => Promise<unknown>;
 }
 
-interface GateOptions {
+interface WaitOptions {
   /** Names the condition in the timeout error, for example `ring-2 in the cluster`. */
   readonly what: string;
   readonly msMax: number;
@@ -33,14 +33,14 @@ const POLL_MS = 1000;
  * other than ClusterRefused also count as reasons to wait.
  * @throws GateClosed, ClusterRefused
  */
-export async function gate(
-  { what, msMax, clock, onWaiting }: GateOptions,
-  look: () => Promise<string | undefined>,
+export async function waitForCondition(
+  { what, msMax, clock, onWaiting }: WaitOptions,
+  check: () => Promise<string | undefined>,
 ): Promise<void> {
   const until = clock.now() + msMax;
   let lastReason: string | undefined;
   for (;;) {
-    const reason = await reasonToWait(look);
+    const reason = await reasonToWait(check);
     if (reason === undefined) return;
     if (clock.now() >= until) {
       throw new GateClosed(
@@ -54,12 +54,12 @@ export async function gate(
 }
 
 /** Checks the condition once. @throws ClusterRefused */
-export async function isOpen(look: () => Promise<string | undefined>): Promise<boolean> {
-  return (await reasonToWait(look)) === undefined;
+export async function isConditionMet(check: () => Promise<string | undefined>): Promise<boolean> {
+  return (await reasonToWait(check)) === undefined;
 }
 
-function reasonToWait(look: () => Promise<string | undefined>): Promise<string | undefined> {
-  return look().catch((error: unknown) => {
+function reasonToWait(check: () => Promise<string | undefined>): Promise<string | undefined> {
+  return check().catch((error: unknown) => {
     if (error instanceof ClusterRefused) throw error;
     return explain(error);
   });

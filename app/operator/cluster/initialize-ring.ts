@@ -4,24 +4,24 @@
  */
 
 import { StoreUnavailable } from '../../storage/errors.ts';
-import { type Clock, gate } from './gate.ts';
+import { type Clock, waitForCondition } from './gate.ts';
 import type { RingLogins } from './logins.ts';
-import type { RingHosts } from './ring-hosts.ts';
-import type { RingPlan } from './ring-plan.ts';
-import type { OpenRingSession, RingContact } from './ring-session.ts';
+import type { ClusterHosts } from './ring-hosts.ts';
+import type { ClusterPlan } from './ring-plan.ts';
+import type { CqlContact, OpenCqlSession } from './ring-session.ts';
 import { createSessions } from './sessions.ts';
-import { asPlannedStep, replicationUnchangedStep } from './steps/as-planned.ts';
-import { raiseSteps } from './steps/raise.ts';
+import { replicationUnchangedStep, verifyTopologyStep } from './steps/as-planned.ts';
+import { startNodeSteps } from './steps/raise.ts';
 import {
   defaultSuperuserStep,
   operatorStep,
   otherRoles,
-  rightsStep,
+  permissionsStep,
   SERVICE_ROLES,
   serviceRoleStep,
 } from './steps/roles.ts';
 import { keyspacesStep, migrationsStep } from './steps/schema.ts';
-import type { Step, StepParts } from './steps/step.ts';
+import type { InitDeps, Step } from './steps/step.ts';
 import { loginsEverywhereStep, loginsReplicatedStep, othersReplicatedStep } from './steps/system-keyspaces.ts';
 
 export interface StepProgress {
@@ -32,16 +32,16 @@ export interface StepProgress {
   readonly detail?: string;
 }
 
-export interface InitializeParts {
-  readonly plan: RingPlan;
-  readonly hosts: RingHosts;
-  readonly contact: RingContact;
+export interface InitializeOptions {
+  readonly plan: ClusterPlan;
+  readonly hosts: ClusterHosts;
+  readonly contact: CqlContact;
   readonly logins: RingLogins;
   /** Number of nodes to start concurrently, after the first. */
   readonly atOnce: number;
   /** Identifies this process to other operators who wait for it, for example by host name and PID. */
   readonly runner: string;
-  readonly open: OpenRingSession;
+  readonly open: OpenCqlSession;
   readonly clock: Clock;
   /** Runs after the migrations and before services are granted permissions. @default - none */
   readonly beforeRights?: () => Promise<void>;
@@ -49,7 +49,7 @@ export interface InitializeParts {
 }
 
 /** Allows for the role and permission caches to expire on every node. */
-const SEEN_MS_MAX = 60_000;
+const PROPAGATION_TIMEOUT_MS = 60_000;
 const ATTEMPTS_MAX = 5;
 const BETWEEN_ATTEMPTS_MS = 1000;
 
@@ -58,22 +58,22 @@ const BETWEEN_ATTEMPTS_MS = 1000;
  * @returns the names of manually created roles, which are left unchanged.
  * @throws ClusterRefused or SchemaRefused if a step's precondition fails; GateClosed on a timeout.
  */
-export async function initializeRing({
+export async function initializeCluster({
   contact,
   logins,
   open,
   atOnce,
   onProgress,
   beforeRights,
-  ...parts
-}: InitializeParts): Promise<readonly string[]> {
+  ...deps
+}: InitializeOptions): Promise<readonly string[]> {
   const sessions = createSessions({ contact, logins, open });
   try {
-    const all = { ...parts, logins, sessions };
-    const take = (step: Step) => takeWithRetries(step, { clock: parts.clock, onProgress });
-    for (const step of stepsBeforeRights(all, atOnce)) await take(step);
+    const all = { ...deps, logins, sessions };
+    const take = (step: Step) => runWithRetries(step, { clock: deps.clock, onProgress });
+    for (const step of stepsBeforePermissions(all, atOnce)) await take(step);
     await beforeRights?.();
-    await take(rightsStep(all));
+    await take(permissionsStep(all));
     await take(loginsEverywhereStep(all));
     return await otherRoles(await sessions.asOperator(), logins);
   } finally {
@@ -81,29 +81,29 @@ export async function initializeRing({
   }
 }
 
-function stepsBeforeRights(parts: StepParts, atOnce: number): readonly Step[] {
+function stepsBeforePermissions(deps: InitDeps, atOnce: number): readonly Step[] {
   return [
-    replicationUnchangedStep(parts),
-    ...raiseSteps(parts, atOnce),
-    asPlannedStep(parts),
-    loginsReplicatedStep(parts),
-    othersReplicatedStep(parts),
-    operatorStep(parts),
-    defaultSuperuserStep(parts),
-    ...SERVICE_ROLES.map((role) => serviceRoleStep(role, parts)),
-    keyspacesStep(parts),
-    migrationsStep(parts),
+    replicationUnchangedStep(deps),
+    ...startNodeSteps(deps, atOnce),
+    verifyTopologyStep(deps),
+    loginsReplicatedStep(deps),
+    othersReplicatedStep(deps),
+    operatorStep(deps),
+    defaultSuperuserStep(deps),
+    ...SERVICE_ROLES.map((role) => serviceRoleStep(role, deps)),
+    keyspacesStep(deps),
+    migrationsStep(deps),
   ];
 }
 
 /** Retries a step after a timeout, because nodes may still be busy applying earlier steps. */
-async function takeWithRetries(
+async function runWithRetries(
   step: Step,
-  { clock, onProgress }: Pick<InitializeParts, 'clock' | 'onProgress'>,
+  { clock, onProgress }: Pick<InitializeOptions, 'clock' | 'onProgress'>,
 ): Promise<void> {
   for (let attempt = 1; ; attempt += 1) {
     try {
-      await takeStep(step, { clock, onProgress });
+      await runStep(step, { clock, onProgress });
       return;
     } catch (error) {
       if (!(error instanceof StoreUnavailable) || attempt === ATTEMPTS_MAX) throw error;
@@ -113,9 +113,9 @@ async function takeWithRetries(
   }
 }
 
-async function takeStep(
+async function runStep(
   { name: step, isDone, run }: Step,
-  { clock, onProgress }: Pick<InitializeParts, 'clock' | 'onProgress'>,
+  { clock, onProgress }: Pick<InitializeOptions, 'clock' | 'onProgress'>,
 ): Promise<void> {
   if (await isDone()) {
     onProgress({ step, state: 'already' });
@@ -124,7 +124,7 @@ async function takeStep(
   const onWaiting = (detail: string) => onProgress({ step, state: 'waiting', detail });
   onProgress({ step, state: 'begun' });
   await run(onWaiting);
-  await gate({ what: step, msMax: SEEN_MS_MAX, clock, onWaiting }, async () =>
+  await waitForCondition({ what: step, msMax: PROPAGATION_TIMEOUT_MS, clock, onWaiting }, async () =>
     (await isDone()) ? undefined : 'the change is not visible yet',
   );
   onProgress({ step, state: 'done' });

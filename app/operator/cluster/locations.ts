@@ -1,9 +1,9 @@
 /** Checks that each Cassandra node is in its planned data center and rack, and has unique tokens. */
 
-import type { RingPlan } from './ring-plan.ts';
-import type { RingSession } from './ring-session.ts';
+import type { ClusterPlan } from './ring-plan.ts';
+import type { CqlSession } from './ring-session.ts';
 
-interface LocationFault {
+interface LocationError {
   readonly what: string;
   readonly remedy: string;
 }
@@ -11,14 +11,14 @@ interface LocationFault {
 /**
  * Reports misplaced nodes, unplanned nodes and duplicate tokens. Planned nodes that have not joined yet are ignored.
  */
-export async function locationFaults(
-  session: Pick<RingSession, 'read'>,
-  { nodes }: RingPlan,
-): Promise<readonly LocationFault[]> {
+export async function findLocationErrors(
+  session: Pick<CqlSession, 'read'>,
+  { nodes }: ClusterPlan,
+): Promise<readonly LocationError[]> {
   const local = await session.read('SELECT broadcast_address AS address, data_center, rack, tokens FROM system.local');
   const peers = await session.read('SELECT peer AS address, data_center, rack, tokens FROM system.peers_v2');
   const rows = [...local, ...peers];
-  const misplaced = rows.flatMap((row): readonly LocationFault[] => {
+  const misplaced = rows.flatMap((row): readonly LocationError[] => {
     const address = String(row['address']);
     const node = nodes.find((one) => one.address === address);
     if (node === undefined) {
@@ -39,7 +39,7 @@ export async function locationFaults(
 }
 
 /** Returns the addresses of peers without tokens. Such a peer is still joining, or lost its tokens in a collision. */
-export async function nodesWithoutTokens(session: Pick<RingSession, 'read'>): Promise<readonly string[]> {
+export async function nodesWithoutTokens(session: Pick<CqlSession, 'read'>): Promise<readonly string[]> {
   const peers = await session.read('SELECT peer AS address, tokens FROM system.peers_v2');
   return peers
     .filter(({ tokens }) => !Array.isArray(tokens) || tokens.length === 0)
@@ -50,7 +50,7 @@ export async function nodesWithoutTokens(session: Pick<RingSession, 'read'>): Pr
  * With older images, nodes that started concurrently chose the same tokens. One node then owns them, and the other has
  * no data.
  */
-function sharedTokens(rows: Awaited<ReturnType<RingSession['read']>>): readonly LocationFault[] {
+function sharedTokens(rows: Awaited<ReturnType<CqlSession['read']>>): readonly LocationError[] {
   const holders = new Map<string, string>();
   for (const { address, tokens } of rows) {
     for (const token of Array.isArray(tokens) ? tokens : []) {

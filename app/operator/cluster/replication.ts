@@ -1,7 +1,7 @@
 /** Reads, compares and formats the replication settings of keyspaces. */
 
 import type { Replication } from './ring-plan.ts';
-import type { RingSession } from './ring-session.ts';
+import type { CqlSession } from './ring-session.ts';
 
 export type KeyspaceReplication =
   | { readonly strategy: 'data-centres'; readonly replicas: Replication }
@@ -11,7 +11,7 @@ export type KeyspaceReplication =
 
 /** Undefined for a keyspace that does not exist. */
 export async function readReplication(
-  session: Pick<RingSession, 'read'>,
+  session: Pick<CqlSession, 'read'>,
   keyspace: string,
 ): Promise<KeyspaceReplication | undefined> {
   const [row] = await session.read('SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?', [
@@ -30,7 +30,7 @@ export async function readReplication(
  * Returns the regions that currently replicate `picl`. They differ from the plan while a region is being added or
  * removed.
  */
-export async function regionsWithRows(session: Pick<RingSession, 'read'>): Promise<readonly string[]> {
+export async function regionsWithRows(session: Pick<CqlSession, 'read'>): Promise<readonly string[]> {
   const found = await readReplication(session, 'picl');
   if (found?.strategy !== 'data-centres') return [];
   return Object.entries(found.replicas).flatMap(([name, count]) => (count > 0 ? [name] : []));

@@ -1,6 +1,6 @@
 /** The interface through which operator commands manage Cassandra instances and run node commands on them. */
 
-import type { NodeAnswer, NodeCommandName, NodeParameters } from '../../cassandra-node/commands/table.ts';
+import type { NodeCommandName, NodeParameters, NodeResult } from '../../cassandra-node/commands/table.ts';
 import type { Admission } from '../../cassandra-node/configuration/admit.ts';
 import type { JoinMode } from '../../cassandra-node/configuration/joining.ts';
 import type { PlannedNode } from './ring-plan.ts';
@@ -11,18 +11,18 @@ export class CommandUnknown extends Error {
 }
 
 /** A node's current instance. */
-export interface RingMachine {
+export interface NodeInstance {
   /** For display, for example an EC2 instance ID. */
   readonly id: string;
   /** Whether the instance was launched with the current settings, instance type and image. */
   readonly isCurrent: boolean;
 }
 
-export interface RingHosts {
+export interface ClusterHosts {
   /** Starts the node's instance if it is not running. Does not wait for the node to join. */
   raise(node: PlannedNode): Promise<void>;
   /** @throws Error explaining why the node has no instance in service. */
-  machine(node: PlannedNode): Promise<RingMachine>;
+  machine(node: PlannedNode): Promise<NodeInstance>;
   /**
    * Drains Cassandra and replaces the instance. The new instance has the current settings and the same volume and
    * address. Does not wait for the node to rejoin.
@@ -58,7 +58,7 @@ export interface RingHosts {
     node: PlannedNode,
     command: Name,
     ...parameters: ParametersOf<Name>
-  ): Promise<NodeAnswer<Name>>;
+  ): Promise<NodeResult<Name>>;
   close(): Promise<void>;
 }
 

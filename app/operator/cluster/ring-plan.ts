@@ -19,7 +19,7 @@ interface PlannedDataCentre {
   readonly replicationFactor: number;
 }
 
-export interface RingPlan {
+export interface ClusterPlan {
   /** The display name, for example `prod`. */
   readonly name: string;
   readonly dataCentres: readonly PlannedDataCentre[];
@@ -34,18 +34,18 @@ export const KEYSPACES = ['picl', 'picl_claims'] as const;
 type Keyspace = (typeof KEYSPACES)[number];
 
 /** Returns a keyspace's planned replication. A witness replicates only claims. */
-export function replicationOf(plan: RingPlan, keyspace: Keyspace): Replication {
+export function replicationOf(plan: ClusterPlan, keyspace: Keyspace): Replication {
   const holding = plan.dataCentres.filter(({ holds }) => holds === 'everything' || keyspace === 'picl_claims');
   return replicasIn(holding);
 }
 
 /** Returns the regions that serve clients, which excludes a witness. */
-export function servingRegions({ dataCentres }: RingPlan): readonly string[] {
+export function servingRegions({ dataCentres }: ClusterPlan): readonly string[] {
   return dataCentres.filter(({ holds }) => holds === 'everything').map(({ name }) => name);
 }
 
 /** System keyspaces are replicated to every data center, so that a partitioned region can still authenticate. */
-export function systemReplication({ dataCentres }: RingPlan): Replication {
+export function systemReplication({ dataCentres }: ClusterPlan): Replication {
   return replicasIn(dataCentres);
 }
 
@@ -59,7 +59,10 @@ function replicasIn(dataCentres: readonly PlannedDataCentre[]): Replication {
  * The first node starts alone, because the others discover the cluster through it. Each non-seed also starts alone,
  * because it allocates tokens based on those that it sees.
  */
-export function raiseOrder({ dataCentres, nodes }: RingPlan, atOnce: number): readonly (readonly PlannedNode[])[] {
+export function groupByStartOrder(
+  { dataCentres, nodes }: ClusterPlan,
+  atOnce: number,
+): readonly (readonly PlannedNode[])[] {
   const ordered = dataCentres.flatMap(({ name }) => byRack(nodes.filter(({ dataCentre }) => dataCentre === name)));
   const [first, ...others] = ordered;
   if (first === undefined) return [];
@@ -86,8 +89,8 @@ function byRack(nodes: readonly PlannedNode[]): readonly PlannedNode[] {
 /** Returns how many replicas remain without a data center, and how many a SERIAL quorum needs. */
 export function serialMajority(
   replication: Replication,
-  away: string,
+  lostDataCenter: string,
 ): { readonly left: number; readonly needed: number } {
   const all = Object.values(replication).reduce((sum, count) => sum + count, 0);
-  return { left: all - (replication[away] ?? 0), needed: Math.floor(all / 2) + 1 };
+  return { left: all - (replication[lostDataCenter] ?? 0), needed: Math.floor(all / 2) + 1 };
 }

@@ -11,13 +11,13 @@ import {
   type ClosableClientOptions,
   closableClient,
 } from '../../storage/cassandra/closable-client.ts';
-import { mayHaveHappened } from '../../storage/cassandra/driver-errors.ts';
-import { type SchemaSession, STATEMENT_MS_MAX } from '../../storage/cassandra/migrate.ts';
+import { mayHaveApplied } from '../../storage/cassandra/driver-errors.ts';
+import { type SchemaSession, STATEMENT_TIMEOUT_MS } from '../../storage/cassandra/migrate.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
-import { connectFault, LoginRefused } from './connect-fault.ts';
+import { LoginRefused, toConnectError } from './connect-fault.ts';
 import { newestOf, type RingLogin } from './logins.ts';
 
-export interface RingContact {
+export interface CqlContact {
   /** A node's address, the load balancer's DNS name, or the local end of a port forward. */
   readonly host: string;
   readonly port: number;
@@ -30,7 +30,7 @@ export interface RingContact {
 export type Consistency = 'all' | 'each-quorum' | 'local-quorum';
 type Row = Readonly<Record<string, unknown>>;
 
-export interface RingSession extends SchemaSession {
+export interface CqlSession extends SchemaSession {
   /** @param options.consistency @default local-quorum */
   read(
     cql: string,
@@ -42,7 +42,7 @@ export interface RingSession extends SchemaSession {
   close(): Promise<void>;
 }
 
-export type OpenRingSession = (contact: RingContact, login: RingLogin) => Promise<RingSession>;
+export type OpenCqlSession = (contact: CqlContact, login: RingLogin) => Promise<CqlSession>;
 
 const CONNECT_MS_MAX = 5000;
 const READ_MS_MAX = 15_000;
@@ -57,9 +57,9 @@ const PROTOCOL_VERSION = 4;
  * Logs in with the current password. Falls back to the previous one, with a warning on standard error.
  * @throws LoginRefused; StoreUnavailable explaining why the connection failed.
  */
-export const openRingSession: OpenRingSession = async (contact, login) => {
+export const openCqlSession: OpenCqlSession = async (contact, login) => {
   const { default: driver } = await import('cassandra-driver');
-  const { client, close } = await connectWithEither(driver, contact, login);
+  const { client, close } = await connectWithFallback(driver, contact, login);
   const { allowed, levels } = consistencies(driver);
   const execute = async (
     cql: string,
@@ -71,9 +71,9 @@ export const openRingSession: OpenRingSession = async (contact, login) => {
       // A parameter type mismatch is a programming error, and nothing was sent.
       if (error instanceof TypeError) throw error;
       // The error is not passed on as cause: it quotes the statement, which may contain a role's password.
-      const said = error instanceof Error ? error.message : String(error);
-      throw new StoreUnavailable(`the CQL statement failed: ${said}`, {
-        outcomeUnknown: mayHaveHappened(error, { isConditional }),
+      const message = error instanceof Error ? error.message : String(error);
+      throw new StoreUnavailable(`the CQL statement failed: ${message}`, {
+        outcomeUnknown: mayHaveApplied(error, { isConditional }),
       });
     });
     return (result.rows ?? []).map((row) => plainRow(driver, row));
@@ -85,7 +85,7 @@ export const openRingSession: OpenRingSession = async (contact, login) => {
       await execute(cql, parameters, { prepare: true, consistency: levels['local-quorum'] });
     },
     change: async (cql) => {
-      await execute(cql, [], { readTimeout: STATEMENT_MS_MAX });
+      await execute(cql, [], { readTimeout: STATEMENT_TIMEOUT_MS });
     },
     decide: (cql, parameters) => {
       const isRead = cql.startsWith('SELECT');
@@ -109,18 +109,18 @@ function consistencies({ types: { consistencies: allowed } }: typeof cassandra) 
   return { allowed, levels };
 }
 
-/** Returns the raw driver client, for arbitrary statements. Throws like `openRingSession`. */
+/** Returns the raw driver client, for arbitrary statements. Throws like `openCqlSession`. */
 export async function connectAsOperator(
-  contact: RingContact,
+  contact: CqlContact,
   login: RingLogin,
 ): Promise<ClosableClient & { readonly driver: typeof cassandra }> {
   const { default: driver } = await import('cassandra-driver');
-  return { ...(await connectWithEither(driver, contact, login)), driver };
+  return { ...(await connectWithFallback(driver, contact, login)), driver };
 }
 
-async function connectWithEither(
+async function connectWithFallback(
   driver: typeof cassandra,
-  contact: RingContact,
+  contact: CqlContact,
   login: RingLogin,
 ): Promise<ClosableClient> {
   try {
@@ -138,7 +138,7 @@ async function connectWithEither(
 }
 
 /** Tries each resolved address, because one of the load balancer's zones may be down. */
-async function connect(driver: typeof cassandra, contact: RingContact, login: RingLogin): Promise<ClosableClient> {
+async function connect(driver: typeof cassandra, contact: CqlContact, login: RingLogin): Promise<ClosableClient> {
   await contact.beforeConnect?.();
   const addresses = await addressesOf(contact);
   let last: unknown;
@@ -151,21 +151,21 @@ async function connect(driver: typeof cassandra, contact: RingContact, login: Ri
       last = error;
     }
   }
-  throw connectFault(last, { contact, login });
+  throw toConnectError(last, { contact, login });
 }
 
-async function addressesOf(contact: RingContact): Promise<readonly string[]> {
+async function addressesOf(contact: CqlContact): Promise<readonly string[]> {
   if (isIP(contact.host) !== 0) return [contact.host];
   try {
     return (await lookup(contact.host, { all: true, family: 4 })).map(({ address }) => address);
   } catch (cause) {
-    throw connectFault(cause, { contact });
+    throw toConnectError(cause, { contact });
   }
 }
 
 function clientOptions(
   { auth, policies }: typeof cassandra,
-  { contact, login, address }: { contact: RingContact; login: RingLogin; address: string },
+  { contact, login, address }: { contact: CqlContact; login: RingLogin; address: string },
 ): ClosableClientOptions {
   const name = contact.certificateName ?? (isIP(contact.host) === 0 ? contact.host : undefined);
   return {

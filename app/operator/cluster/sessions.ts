@@ -5,33 +5,33 @@
 import { StoreUnavailable } from '../../storage/errors.ts';
 import { LoginRefused } from './connect-fault.ts';
 import { newestOf, type RingLogin, type RingLogins } from './logins.ts';
-import type { OpenRingSession, RingContact, RingSession } from './ring-session.ts';
+import type { CqlContact, CqlSession, OpenCqlSession } from './ring-session.ts';
 
 /** Cassandra creates this role in a new cluster. Its password equals its name. */
 export const DEFAULT_SUPERUSER = 'cassandra';
 
 export interface Sessions {
   /** @throws LoginRefused, StoreUnavailable */
-  asOperator(): Promise<RingSession>;
+  asOperator(): Promise<CqlSession>;
   /**
    * Logs in as the operator, or else as the default superuser. @throws LoginRefused if both are rejected;
    * StoreUnavailable
    */
-  asSuperuser(): Promise<RingSession>;
+  asSuperuser(): Promise<CqlSession>;
   /** Whether Cassandra accepts the login's current password. @throws StoreUnavailable */
   takes(login: RingLogin): Promise<boolean>;
   close(): Promise<void>;
 }
 
-interface SessionParts {
-  readonly contact: RingContact;
+interface SessionOptions {
+  readonly contact: CqlContact;
   readonly logins: RingLogins;
-  readonly open: OpenRingSession;
+  readonly open: OpenCqlSession;
 }
 
 /** Keeps one session per role open until `close` is called. */
-export function createSessions({ contact, logins: { operator }, open }: SessionParts): Sessions {
-  const opened = new Map<string, RingSession>();
+export function createSessions({ contact, logins: { operator }, open }: SessionOptions): Sessions {
+  const opened = new Map<string, CqlSession>();
   const initial = { ...newestOf(operator), username: DEFAULT_SUPERUSER, password: DEFAULT_SUPERUSER };
   const sessionOf = async (login: RingLogin) => {
     const known = opened.get(login.username);
@@ -44,11 +44,11 @@ export function createSessions({ contact, logins: { operator }, open }: SessionP
   return {
     asOperator,
     asSuperuser: async () => {
-      const session = await asOperator().catch(whenNotLetIn);
+      const session = await asOperator().catch(catchLoginError);
       if (!(session instanceof Error)) return session;
       // Also try this if the operator login could not be checked. While system_auth uses SimpleStrategy, LOCAL_QUORUM
       // may be unavailable, but Cassandra looks up the default superuser across the cluster.
-      const initialSession = await sessionOf(initial).catch(whenNotLetIn);
+      const initialSession = await sessionOf(initial).catch(catchLoginError);
       if (!(initialSession instanceof Error)) return initialSession;
       if (!(session instanceof LoginRefused)) throw session;
       if (!(initialSession instanceof LoginRefused)) throw initialSession;
@@ -57,7 +57,7 @@ export function createSessions({ contact, logins: { operator }, open }: SessionP
       );
     },
     takes: async (login) => {
-      const session = await open(contact, newestOf(login)).catch(whenNotLetIn);
+      const session = await open(contact, newestOf(login)).catch(catchLoginError);
       if (session instanceof LoginRefused) return false;
       if (session instanceof Error) throw session;
       await session.close();
@@ -70,7 +70,7 @@ export function createSessions({ contact, logins: { operator }, open }: SessionP
   };
 }
 
-function whenNotLetIn(error: unknown): LoginRefused | StoreUnavailable {
+function catchLoginError(error: unknown): LoginRefused | StoreUnavailable {
   if (error instanceof LoginRefused || error instanceof StoreUnavailable) return error;
   throw error;
 }

@@ -6,24 +6,24 @@ import type { Environment } from '../../platform/config.ts';
 
 const NAMES = ['firefox', 'firefox-esr'];
 
-interface Machine {
+interface Host {
   readonly platform: NodeJS.Platform;
   readonly environment: Environment;
   /** Whether a file exists and is executable. */
   readonly isProgram: (path: string) => boolean;
 }
 
-const thisMachine = (): Machine => ({ platform: process.platform, environment: process.env, isProgram });
+const currentHost = (): Host => ({ platform: process.platform, environment: process.env, isProgram });
 
 /** @returns the path of the first Firefox found, or undefined. */
-export function findFirefox({ platform, environment, isProgram }: Machine = thisMachine()): string | undefined {
+export function findFirefox({ platform, environment, isProgram }: Host = currentHost()): string | undefined {
   const onPath = (environment['PATH'] ?? '').split(delimiter).filter(Boolean);
   const suffix = platform === 'win32' ? '.exe' : '';
   const named = onPath.flatMap((folder) => NAMES.map((name) => join(folder, `${name}${suffix}`)));
-  return [...named, ...usualLocations(platform, environment)].find(isProgram);
+  return [...named, ...defaultLocations(platform, environment)].find(isProgram);
 }
 
-function usualLocations(platform: NodeJS.Platform, environment: Environment): string[] {
+function defaultLocations(platform: NodeJS.Platform, environment: Environment): string[] {
   if (platform === 'darwin') {
     const folders = ['/Applications', join(environment['HOME'] ?? '', 'Applications')];
     return folders.map((folder) => join(folder, 'Firefox.app/Contents/MacOS/firefox'));

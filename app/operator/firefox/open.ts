@@ -7,12 +7,12 @@ import { NO_TOKEN_SERVER_PATH } from '../../platform/no-token-server.ts';
 import { readJsonSecret } from '../../platform/secrets.ts';
 import { OPERATORS_FILE, type OperatorsFile, operatorsFileSchema } from '../operators-file.ts';
 import { findFirefox } from './installed.ts';
-import { accountPreferences, NO_GREETING } from './preferences.ts';
+import { accountPreferences, NO_WELCOME_PAGES } from './preferences.ts';
 import { runFirefox } from './run.ts';
 
-const ANSWER_MS_MAX = 5000;
+const REQUEST_TIMEOUT_MS = 5000;
 /** The defaults of `npm start`. */
-const USUAL = { dataFolder: 'data', accountsUrl: 'http://127.0.0.1:9000' };
+const DEFAULTS = { dataFolder: 'data', accountsUrl: 'http://127.0.0.1:9000' };
 const DISCOVERY = '/.well-known/fxa-client-configuration';
 
 export interface FirefoxOptions {
@@ -22,16 +22,16 @@ export interface FirefoxOptions {
 }
 
 export async function openFirefox({ url, data, profile }: FirefoxOptions): Promise<void> {
-  const { accountsUrl: asked, certificateFile } = url === undefined ? await findBox(data) : { accountsUrl: url };
+  const { accountsUrl: requestedUrl, certificateFile } = url === undefined ? await findBox(data) : { accountsUrl: url };
   const certificatePem = certificateFile && (await readFile(certificateFile, 'utf8'));
-  const { accountsUrl, tokensUrl } = await findService(asked, certificatePem);
+  const { accountsUrl, tokensUrl } = await findService(requestedUrl, certificatePem);
   const program = findFirefox();
   if (program === undefined) throw new Error(`Firefox was not found: ${HOW_TO_INSTALL[process.platform] ?? DOWNLOAD}`);
   console.error(`Firefox uses the accounts service at ${accountsUrl}; this command exits when Firefox does.`);
   await runFirefox({
     program,
     profileFolder: profile && resolve(profile),
-    preferences: { ...NO_GREETING, ...accountPreferences(accountsUrl) },
+    preferences: { ...NO_WELCOME_PAGES, ...accountPreferences(accountsUrl) },
     certificate: certificatePem ? { certificatePem, urls: [accountsUrl, tokensUrl] } : undefined,
     page: 'about:preferences#sync',
   });
@@ -49,21 +49,23 @@ const HOW_TO_INSTALL: Readonly<Partial<Record<NodeJS.Platform, string>>> = {
 async function findBox(
   dataFolder: string | undefined,
 ): Promise<Pick<OperatorsFile, 'accountsUrl' | 'certificateFile'>> {
-  const folder = resolve(dataFolder ?? USUAL.dataFolder);
+  const folder = resolve(dataFolder ?? DEFAULTS.dataFolder);
   return readJsonSecret(`file:${join(folder, OPERATORS_FILE)}`, operatorsFileSchema).catch(async (cause: unknown) => {
-    const { accountsUrl } = USUAL;
-    if (dataFolder === undefined && (await findTokens(accountsUrl, undefined).catch(() => ''))) return { accountsUrl };
+    const { accountsUrl } = DEFAULTS;
+    if (dataFolder === undefined && (await discoverTokenServer(accountsUrl, undefined).catch(() => '')))
+      return { accountsUrl };
     throw new Error(`no box has run on ${folder}: start one with npm start, or pass --url`, { cause });
   });
 }
 
-/** Tries the URL and then its origin, so the URL of any page works. @throws Error as {@link findTokens} does */
-async function findService(asked: string, authorityPem: string | undefined) {
-  const { origin } = new URL(asked);
+/** Tries the URL and then its origin, so the URL of any page works. @throws Error as {@link discoverTokenServer} does */
+async function findService(requestedUrl: string, authorityPem: string | undefined) {
+  const { origin } = new URL(requestedUrl);
   try {
-    return { accountsUrl: asked, tokensUrl: await findTokens(asked, authorityPem) };
+    return { accountsUrl: requestedUrl, tokensUrl: await discoverTokenServer(requestedUrl, authorityPem) };
   } catch (error) {
-    const tokensUrl = asked === origin ? undefined : await findTokens(origin, authorityPem).catch(() => undefined);
+    const tokensUrl =
+      requestedUrl === origin ? undefined : await discoverTokenServer(origin, authorityPem).catch(() => undefined);
     if (tokensUrl === undefined) throw error;
     return { accountsUrl: origin, tokensUrl };
   }
@@ -75,9 +77,9 @@ async function findService(asked: string, authorityPem: string | undefined) {
  * @returns the URL of the token server.
  * @throws Error if Firefox would be unable to sign in or sync
  */
-async function findTokens(accountsUrl: string, authorityPem: string | undefined): Promise<string> {
+async function discoverTokenServer(accountsUrl: string, authorityPem: string | undefined): Promise<string> {
   const dispatcher = new Agent({ connect: { ca: authorityPem } });
-  const signal = AbortSignal.timeout(ANSWER_MS_MAX);
+  const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
   const response = await fetch(accountsUrl + DISCOVERY, { dispatcher, signal }).catch((cause: unknown) => {
     throw new Error(`no response from ${accountsUrl}: is the box running?`, { cause });
   });

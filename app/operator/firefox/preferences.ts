@@ -15,7 +15,7 @@ export function accountPreferences(accountsUrl: string): Preferences {
 }
 
 /** Turns off the welcome pages of a new profile. */
-export const NO_GREETING: Preferences = {
+export const NO_WELCOME_PAGES: Preferences = {
   'browser.aboutwelcome.enabled': false,
   'browser.shell.checkDefaultBrowser': false,
   'browser.startup.homepage_override.mstone': 'ignore',

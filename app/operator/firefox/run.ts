@@ -11,8 +11,8 @@ import { type Preferences, writePreferences } from './preferences.ts';
 /**
  * Flags for starting a separate Firefox instance. On Windows, the launcher must also be told to wait for the browser.
  */
-const ALONE = process.platform === 'win32' ? ['--no-remote', '--wait-for-browser'] : ['--no-remote'];
-const COMPLAINT_CHARACTERS_MAX = 1000;
+const SEPARATE_INSTANCE_FLAGS = process.platform === 'win32' ? ['--no-remote', '--wait-for-browser'] : ['--no-remote'];
+const STDERR_TAIL_LENGTH = 1000;
 
 interface FirefoxRun {
   readonly program: string;
@@ -33,7 +33,7 @@ export async function runFirefox(run: FirefoxRun): Promise<void> {
     await mkdir(folder, { recursive: true });
     await writePreferences(folder, preferences);
     if (certificate !== undefined) await acceptCertificate(folder, certificate);
-    await runToEnd(program, [...ALONE, '--profile', folder, page]);
+    await runUntilExit(program, [...SEPARATE_INSTANCE_FLAGS, '--profile', folder, page]);
   } finally {
     if (profileFolder === undefined) await rm(folder, { recursive: true, force: true, maxRetries: 5 });
   }
@@ -41,22 +41,22 @@ export async function runFirefox(run: FirefoxRun): Promise<void> {
 
 /** Ubuntu's Firefox is a snap, which cannot access the system's temporary folder. */
 function temporaryFolder(): string {
-  const ofSnap = join(homedir(), 'snap/firefox/common');
-  return existsSync(ofSnap) ? ofSnap : tmpdir();
+  const snapFolder = join(homedir(), 'snap/firefox/common');
+  return existsSync(snapFolder) ? snapFolder : tmpdir();
 }
 
-async function runToEnd(program: string, parameters: readonly string[]): Promise<void> {
+async function runUntilExit(program: string, parameters: readonly string[]): Promise<void> {
   const child = spawn(program, parameters, { stdio: ['ignore', 'ignore', 'pipe'] });
-  let complaint = '';
+  let stderrTail = '';
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
-    complaint = (complaint + text).slice(-COMPLAINT_CHARACTERS_MAX);
+    stderrTail = (stderrTail + text).slice(-STDERR_TAIL_LENGTH);
   });
   // On a signal, stop the browser first, so that its profile can be removed.
   const end = () => void child.kill('SIGTERM');
   process.on('SIGINT', end).on('SIGTERM', end);
   try {
     const code = await new Promise<number | null>((resolve, reject) => child.on('error', reject).on('close', resolve));
-    if (code !== null && code !== 0) throw new Error(`${program} exited with code ${code}: ${complaint.trim()}`);
+    if (code !== null && code !== 0) throw new Error(`${program} exited with code ${code}: ${stderrTail.trim()}`);
   } finally {
     process.off('SIGINT', end).off('SIGTERM', end);
   }

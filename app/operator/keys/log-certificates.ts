@@ -1,13 +1,13 @@
 /** Creates the CA and certificates for mutual TLS between log agents and log routers. */
 
 import type { LogCertificate } from '../../platform/log-certificate.ts';
-import { type CertifiedKey, createAuthority, createNodeCertificate } from './ring-certificates.ts';
+import { type CertifiedKey, createCa, createNodeCertificate } from './ring-certificates.ts';
 
-const AUTHORITY_DAYS = 3650;
+const CA_VALIDITY_DAYS = 3650;
 
 /** Creates an environment's log CA, valid for ten years. */
-export function createLogAuthority(environment: string, now: number): Promise<CertifiedKey> {
-  return createAuthority(`picl-idp ${environment} logs`, now, AUTHORITY_DAYS);
+export function createLogCa(environment: string, now: number): Promise<CertifiedKey> {
+  return createCa(`picl-idp ${environment} logs`, now, CA_VALIDITY_DAYS);
 }
 
 /** Issues a router or agent certificate, valid for two years. @param domainName the name that the peer verifies. */
@@ -16,6 +16,6 @@ export async function createLogCertificate(
   domainName: string,
   now: number,
 ): Promise<LogCertificate> {
-  const own = await createNodeCertificate(authority, { domainNames: [domainName] }, now);
-  return { authority: authority.certificatePem, certificate: own.certificatePem, privateKey: own.privateKeyPem };
+  const leaf = await createNodeCertificate(authority, { domainNames: [domainName] }, now);
+  return { authority: authority.certificatePem, certificate: leaf.certificatePem, privateKey: leaf.privateKeyPem };
 }

@@ -10,10 +10,10 @@ import { loadX509 } from './x509.ts';
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 const DAY_MS = 86_400_000;
 /** Longer than a cluster's expected life, because replacing a CA needs a separate rotation procedure. */
-const AUTHORITY_DAYS = 7300;
-const NODE_DAYS = 730;
+const CA_VALIDITY_DAYS = 7300;
+const NODE_VALIDITY_DAYS = 730;
 /** Certificates are backdated to tolerate clock skew. */
-const BEFORE_NOW_MS = 3_600_000;
+const BACKDATE_MS = 3_600_000;
 const SERIAL_BYTES = 16;
 
 /** PEM-encoded certificates or a private key. */
@@ -23,7 +23,7 @@ const pem = z.string().max(8192).startsWith('-----BEGIN ');
 export const certifiedKeySchema = z.strictObject({ certificatePem: pem, privateKeyPem: pem });
 export type CertifiedKey = z.infer<typeof certifiedKeySchema>;
 
-export interface RingNodeIdentity {
+export interface CertificateIdentity {
   /** The IP address to include in the certificate. @default - DNS names only */
   readonly address?: string;
   /** The names in the certificate; the first one is its subject. */
@@ -31,7 +31,7 @@ export interface RingNodeIdentity {
 }
 
 /** Creates a self-signed CA that can issue only leaf certificates. @param name the CA's common name. */
-export async function createAuthority(name: string, now: number, days = AUTHORITY_DAYS): Promise<CertifiedKey> {
+export async function createCa(name: string, now: number, days = CA_VALIDITY_DAYS): Promise<CertifiedKey> {
   const x509 = await loadX509();
   const keys = await newKeys();
   const usages = x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign;
@@ -52,12 +52,12 @@ export async function createAuthority(name: string, now: number, days = AUTHORIT
 
 /** Issues a two-year server and client certificate for a host's IP address and DNS names. */
 export async function createNodeCertificate(
-  authority: CertifiedKey,
-  { address, domainNames }: RingNodeIdentity,
+  ca: CertifiedKey,
+  { address, domainNames }: CertificateIdentity,
   now: number,
 ): Promise<CertifiedKey> {
   const x509 = await loadX509();
-  const issuer = new x509.X509Certificate(authority.certificatePem);
+  const issuer = new x509.X509Certificate(ca.certificatePem);
   const keys = await newKeys();
   const names = domainNames.map((value) => ({ type: 'dns' as const, value }));
   const addresses = address === undefined ? [] : [{ type: 'ip' as const, value: address }];
@@ -65,10 +65,10 @@ export async function createNodeCertificate(
     serialNumber: newSerial(),
     subject: [{ CN: [domainNames[0]] }],
     issuer: issuer.subjectName,
-    ...validity(now, NODE_DAYS),
+    ...validity(now, NODE_VALIDITY_DAYS),
     signingAlgorithm: ALGORITHM,
     publicKey: keys.publicKey,
-    signingKey: await importPrivate(authority.privateKeyPem),
+    signingKey: await importPrivate(ca.privateKeyPem),
     extensions: [
       new x509.BasicConstraintsExtension(false, undefined, true),
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
@@ -93,7 +93,7 @@ function newSerial(): string {
 }
 
 function validity(now: number, days: number): { notBefore: Date; notAfter: Date } {
-  return { notBefore: new Date(now - BEFORE_NOW_MS), notAfter: new Date(now + days * DAY_MS) };
+  return { notBefore: new Date(now - BACKDATE_MS), notAfter: new Date(now + days * DAY_MS) };
 }
 
 async function privatePem(key: CryptoKey): Promise<string> {

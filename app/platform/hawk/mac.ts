@@ -49,9 +49,9 @@ export function hawkPayloadHash(contentType: string, payload: Uint8Array | strin
   // For short payloads, a copy costs less than a Hash object.
   if (payload.length > ONE_SHOT_LENGTH_MAX)
     return createHash('sha256').update(prefix).update(payload).update('\n').digest('base64');
-  const whole =
+  const input =
     typeof payload === 'string' ? `${prefix}${payload}\n` : Buffer.concat([Buffer.from(prefix), payload, LINE_FEED]);
-  return digest('sha256', whole, 'base64');
+  return digest('sha256', input, 'base64');
 }
 
 /** Whether the payload matches the signed hash. */

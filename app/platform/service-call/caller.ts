@@ -7,7 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { getCACertificates } from 'node:tls';
 import { createFailoverPool, type FailoverPoolOptions } from '../failover/pool.ts';
-import { figures } from '../figures.ts';
+import { processMetrics } from '../figures.ts';
 import { writeHawkHeader } from '../hawk/header.ts';
 import { hawkMac, hawkPayloadHash, portOf } from '../hawk/mac.ts';
 import { parseBoundedJson } from '../json-depth.ts';
@@ -28,7 +28,7 @@ export class NeighbourUnavailable extends Error {
   }
 }
 
-export interface ServiceAnswer {
+export interface ServiceResponse {
   readonly statusCode: number;
   readonly body: unknown;
 }
@@ -47,9 +47,9 @@ export interface ServiceCaller {
    * @param options.idempotent allows a retry on another address even after the call was sent.
    * @throws NeighbourUnavailable on a timeout, a connection failure or any other 5xx response.
    */
-  call(path: string, body: unknown, options?: CallOptions): Promise<ServiceAnswer>;
+  call(path: string, body: unknown, options?: CallOptions): Promise<ServiceResponse>;
   /** Always idempotent. @throws NeighbourUnavailable */
-  get(path: string): Promise<ServiceAnswer>;
+  get(path: string): Promise<ServiceResponse>;
   close(): Promise<void>;
 }
 
@@ -78,7 +78,7 @@ interface ServiceCallerOptions {
 }
 
 const CONTENT_TYPE = 'application/json';
-const ANSWER_BYTES_MAX = 1_048_576;
+const RESPONSE_BYTES_MAX = 1_048_576;
 const NONCE_BYTES = 9;
 /**
  * An unresponsive address is dropped after 1.5 probe timeouts. That must leave its calls enough time to succeed on
@@ -103,18 +103,18 @@ export function createServiceCaller(options: ServiceCallerOptions): ServiceCalle
     connectTo: contact,
     // Keep the CAs from NODE_EXTRA_CA_CERTS: the `ca` option would replace them.
     ca: authorityFile === undefined ? undefined : [readFileSync(authorityFile, 'utf8'), ...getCACertificates('extra')],
-    responseBytesMax: ANSWER_BYTES_MAX,
+    responseBytesMax: RESPONSE_BYTES_MAX,
     ...(resolve === undefined ? {} : { resolve }),
-    onRetry: () => figures.count('calls.retried'),
+    onRetry: () => processMetrics.count('calls.retried'),
     onAddressEvent: ({ address, state, error }) => {
-      figures.count(`calls.addresses.${state}`);
+      processMetrics.count(`calls.addresses.${state}`);
       const reason = `${address} of ${target.host}`;
       if (state === 'dropped') log?.warn({ reason, err: error }, 'dropped an address of a service');
       else log?.info({ reason }, 'restored an address of a service');
     },
   });
   let calls = 0;
-  const endGauge = figures.gauge(`calls.${target.host}`, () => calls);
+  const removeGauge = processMetrics.gauge(`calls.${target.host}`, () => calls);
 
   const sign = (method: string, resource: string, body: string | undefined) => {
     const hash = hawkPayloadHash(body === undefined ? '' : CONTENT_TYPE, body ?? '');
@@ -134,23 +134,23 @@ export function createServiceCaller(options: ServiceCallerOptions): ServiceCalle
       requestId = currentRequestId(),
       idempotent = options.idempotent ?? false,
     }: CallOptions & { readonly body?: string } = {},
-  ): Promise<ServiceAnswer> => {
+  ): Promise<ServiceResponse> => {
     if (calls >= callsMax) throw new NeighbourUnavailable(`more than ${callsMax} calls are pending for ${path}`);
     calls += 1;
     try {
-      const answer = await pool.request({
+      const response = await pool.request({
         method,
         path,
         body,
         headers: { ...headersOf({ body, requestId }), authorization: sign(method, path, body) },
         idempotent,
       });
-      const { statusCode, headers } = answer;
+      const { statusCode, headers } = response;
       if (statusCode >= 500 && !returnsFailures) {
         const retryAfterSeconds = Number(headers['retry-after']) || undefined;
         throw new NeighbourUnavailable(`${path} responded with ${statusCode}`, { retryAfterSeconds });
       }
-      return { statusCode, body: parseBoundedJson(answer.body.toString()) };
+      return { statusCode, body: parseBoundedJson(response.body.toString()) };
     } catch (cause) {
       if (cause instanceof NeighbourUnavailable) throw cause;
       throw new NeighbourUnavailable(`${path} did not respond`, { cause });
@@ -163,7 +163,7 @@ export function createServiceCaller(options: ServiceCallerOptions): ServiceCalle
     call: (path, body, options) => send('POST', path, { ...options, body: JSON.stringify(body) }),
     get: (path) => send('GET', path, { idempotent: true }),
     close: () => {
-      endGauge();
+      removeGauge();
       return pool.close();
     },
   };

@@ -65,7 +65,7 @@ export function createServiceCallVerifier(
       }
       if (Math.abs(now() / 1000 - Number(header.ts)) > SKEW_SECONDS_MAX)
         throw new CallRefused('clock differs by more than a minute');
-      if (!isPayloadOf(header, request)) throw new CallRefused('wrong payload hash');
+      if (!payloadHashMatches(header, request)) throw new CallRefused('wrong payload hash');
       adoptRequestId(request);
       return caller.name;
     },
@@ -73,7 +73,7 @@ export function createServiceCallVerifier(
 }
 
 /** Whether the header's payload hash matches the raw body. */
-function isPayloadOf({ hash }: HawkHeader, { rawBody: body = EMPTY, headers }: FastifyRequest): boolean {
+function payloadHashMatches({ hash }: HawkHeader, { rawBody: body = EMPTY, headers }: FastifyRequest): boolean {
   const contentType = body.length === 0 ? '' : (headers['content-type'] ?? '');
   return hash !== undefined && verifyHawkPayload(hash, { contentType, body });
 }

@@ -5,16 +5,16 @@ import type { AccountKey, AccountStore } from '../ports.ts';
 import type { SealedAccountRecord } from '../records.ts';
 import { readRow } from './claims.ts';
 import { hasEnded, isLive, NO_UID, newAccountValues, numberOf, textOf } from './columns.ts';
-import type { ChangeState, Decision, Statement } from './decision.ts';
+import type { ChangeState, Lwt, Statement } from './decision.ts';
 import { deleteAccountMessages } from './device-command-steps.ts';
-import { writeEndedEntry, writePendingEntry, writePermanentEntry } from './directory.ts';
+import { writeDeletedEntry, writePendingEntry, writePermanentEntry } from './directory.ts';
 import type { EventFeed } from './events.ts';
 import type { Row } from './ring-client.ts';
 import { STATEMENTS } from './statements.ts';
-import { decide, retryUntilDone, type StoreContext } from './step.ts';
+import { retryUntilDone, runLwt, type StoreContext } from './step.ts';
 
 /** Maximum LWT attempts when concurrent writers keep changing the row. */
-const DECISIONS_MAX = 5;
+const MAX_ATTEMPTS = 5;
 
 export function createAccountLifecycle(
   context: StoreContext,
@@ -48,8 +48,8 @@ async function createAccount(
   let row = await readRow(client, STATEMENTS.readAccount, keyOf(account));
   let isConfirmed = false;
   let hasEntry = false;
-  for (let decisions = 0; decisions < DECISIONS_MAX; decisions += 1) {
-    const change = creationOver(row, creation, endedBy);
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
+    const change = creationStatement(row, creation, endedBy);
     if (change === undefined) {
       if (isConfirmed) return 'email-taken';
       row = await readConfirmed(context, account);
@@ -58,23 +58,23 @@ async function createAccount(
     }
     if (!hasEntry) await writePendingEntry(client, account);
     hasEntry = true;
-    const decided = await decide(context, creationDecision(row, account, change), deadline);
-    if (decided.outcome === 'done') {
+    const result = await runLwt(context, creationLwt(row, account, change), deadline);
+    if (result.outcome === 'done') {
       await retryUntilDone(context, () => finishCreation(context, creation), deadline);
       return 'created';
     }
     // A rejected LWT returns only the columns in its condition. For a new row that is just `state`, so read the full
     // row.
-    row = decided.row === undefined || 'uid' in decided.row ? decided.row : await readConfirmed(context, account);
+    row = result.row === undefined || 'uid' in result.row ? result.row : await readConfirmed(context, account);
     isConfirmed = true;
   }
-  throw changesHands();
+  throw contentionError();
 }
 
 /**
  * Returns the statement that creates the account, given the existing row; undefined if that row must not be replaced.
  */
-function creationOver(
+function creationStatement(
   row: Row | undefined,
   { account, replacesUid }: Creation,
   endedBy: string,
@@ -100,14 +100,14 @@ function creationOver(
     : { cql: STATEMENTS.createAccount, values };
 }
 
-function creationDecision(seen: Row | undefined, account: SealedAccountRecord, change: Statement): Decision {
+function creationLwt(seen: Row | undefined, account: SealedAccountRecord, change: Statement): Lwt {
   const classify = (row: Row | undefined): ChangeState => {
     if (row?.['uid'] === account.uid || hasEnded(row, account.uid)) return 'mine';
-    const isAsSeen =
+    const isUnchanged =
       textOf(row, 'state') === textOf(seen, 'state') &&
       textOf(row, 'uid') === textOf(seen, 'uid') &&
       (row?.['verified'] === true) === (seen?.['verified'] === true);
-    return isAsSeen ? 'as-seen' : 'moved';
+    return isUnchanged ? 'as-seen' : 'moved';
   };
   return { scope: 'world', change, readBack: readBack(account), classify };
 }
@@ -116,7 +116,7 @@ function creationDecision(seen: Row | undefined, account: SealedAccountRecord, c
 async function finishCreation({ client }: StoreContext, { account, replacesUid }: Creation): Promise<void> {
   await Promise.all([
     writePermanentEntry(client, account),
-    replacesUid === undefined ? undefined : writeEndedEntry(client, { uid: replacesUid }),
+    replacesUid === undefined ? undefined : writeDeletedEntry(client, { uid: replacesUid }),
   ]);
 }
 
@@ -136,7 +136,7 @@ async function deleteAccount(
   const endedBy = newId();
   let row = await readRow(client, STATEMENTS.readAccount, keyOf(account));
   let isConfirmed = false;
-  for (let decisions = 0; decisions < DECISIONS_MAX; decisions += 1) {
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
     if (!isLive(row, account.uid)) {
       if (isConfirmed || hasEnded(row, account.uid)) return 'unknown-account';
       row = await readConfirmed(context, account);
@@ -144,19 +144,19 @@ async function deleteAccount(
       continue;
     }
     if (onlyUnverified && row['verified'] === true) return 'verified-account';
-    const decided = await decide(context, deletionDecision(row, deletion, endedBy), deadline);
-    if (decided.outcome === 'done') {
-      await retryUntilDone(context, () => writeEndedEntry(client, account), deadline);
+    const result = await runLwt(context, deletionLwt(row, deletion, endedBy), deadline);
+    if (result.outcome === 'done') {
+      await retryUntilDone(context, () => writeDeletedEntry(client, account), deadline);
       await deleteAccountMessages(client, account.uid);
       return 'deleted';
     }
-    ({ row } = decided);
+    ({ row } = result);
     isConfirmed = true;
   }
-  throw changesHands();
+  throw contentionError();
 }
 
-function deletionDecision(seen: Row, { account, deadAt, onlyUnverified }: Deletion, endedBy: string): Decision {
+function deletionLwt(seen: Row, { account, deadAt, onlyUnverified }: Deletion, endedBy: string): Lwt {
   const { uid } = account;
   const generation = numberOf(seen, 'generation');
   const cql = onlyUnverified ? STATEMENTS.deleteUnverifiedAccount : STATEMENTS.deleteAccount;
@@ -172,8 +172,8 @@ function deletionDecision(seen: Row, { account, deadAt, onlyUnverified }: Deleti
   const classify = (row: Row | undefined): ChangeState => {
     if (hasEnded(row, uid)) return textOf(row, 'ended_by') === endedBy ? 'mine' : 'moved';
     if (!isLive(row, uid)) return 'obscured';
-    const isAsSeen = numberOf(row, 'generation') === generation && !(onlyUnverified && row['verified'] === true);
-    return isAsSeen ? 'as-seen' : 'moved';
+    const isUnchanged = numberOf(row, 'generation') === generation && !(onlyUnverified && row['verified'] === true);
+    return isUnchanged ? 'as-seen' : 'moved';
   };
   return {
     scope: 'world',
@@ -197,6 +197,6 @@ async function readConfirmed({ client }: StoreContext, account: AccountKey): Pro
   return row;
 }
 
-function changesHands(): StoreUnavailable {
-  return new StoreUnavailable(`the account was modified concurrently ${DECISIONS_MAX} times: try again`);
+function contentionError(): StoreUnavailable {
+  return new StoreUnavailable(`the account was modified concurrently ${MAX_ATTEMPTS} times: try again`);
 }

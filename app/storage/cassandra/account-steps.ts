@@ -5,15 +5,15 @@ import type { AccountKey, AccountStore } from '../ports.ts';
 import type { SealedAccountRecord } from '../records.ts';
 import { claimByEmail, claimByUid } from './claims.ts';
 import { isLive, numberOf, passwordValues, sealedAccountRecord, textOf } from './columns.ts';
-import type { ChangeState, DecisionOutcome } from './decision.ts';
+import type { ChangeState, LwtOutcome } from './decision.ts';
 import { deleteAccountMessages } from './device-command-steps.ts';
 import { repairEntry } from './directory.ts';
 import type { EventFeed } from './events.ts';
 import type { NamedValues, Row } from './ring-client.ts';
 import { STATEMENTS } from './statements.ts';
-import { deadlineOf, decide, type StoreContext } from './step.ts';
+import { deadlineOf, runLwt, type StoreContext } from './step.ts';
 
-type AccountSteps = Pick<
+type AccountOperations = Pick<
   AccountStore,
   | 'sealedAccountByUid'
   | 'sealedAccountByEmail'
@@ -27,7 +27,7 @@ type AccountSteps = Pick<
   | 'backfillLocale'
 >;
 
-export function createAccountSteps(context: StoreContext, feed: EventFeed): AccountSteps {
+export function createAccountOperations(context: StoreContext, feed: EventFeed): AccountOperations {
   const { client, confirmations } = context;
   return {
     sealedAccountByUid: async (uid, requester) =>
@@ -84,10 +84,10 @@ function sealedOf(claim: Row | undefined): SealedAccountRecord | undefined {
   return claim === undefined ? undefined : sealedAccountRecord(claim);
 }
 
-type ChangeOf<Step extends 'setPassword' | 'markVerified'> = {
+type ChangeOf<Operation extends 'setPassword' | 'markVerified'> = {
   readonly account: AccountKey;
   readonly deadline: number;
-} & Omit<Parameters<AccountStore[Step]>[1], 'events'>;
+} & Omit<Parameters<AccountStore[Operation]>[1], 'events'>;
 
 async function setPassword(
   context: StoreContext,
@@ -104,8 +104,9 @@ async function setPassword(
       if (textOf(row, 'auth_salt') === authSalt) return 'mine';
       if (numberOf(row, 'generation') === seenGeneration) return 'as-seen';
       // A later password may have overwritten ours, unless `previous_generation` shows that it replaced an earlier one.
-      const isOver = numberOf(row, 'generation') > generation && numberOf(row, 'previous_generation') >= generation;
-      return isOver ? 'obscured' : 'moved';
+      const mayBeOverwritten =
+        numberOf(row, 'generation') > generation && numberOf(row, 'previous_generation') >= generation;
+      return mayBeOverwritten ? 'obscured' : 'moved';
     },
   });
   if (set.outcome !== 'done') return isLive(set.row, account.uid) ? 'generation-moved' : 'unknown-account';
@@ -152,9 +153,9 @@ function changeClaim(
   context: StoreContext,
   account: AccountKey,
   options: ClaimChange & { judge: (row: Row) => ChangeState; deadline?: number },
-): Promise<DecisionOutcome> {
+): Promise<LwtOutcome> {
   const { cql, values, judge, deadline = deadlineOf(context) } = options;
-  return decide(
+  return runLwt(
     context,
     {
       scope: 'world',

@@ -4,11 +4,11 @@ import type { Hex } from '../../accounts/hex.ts';
 import type { Requester } from '../ports.ts';
 import { hasEnded, isLive, textOf } from './columns.ts';
 import type { Confirmations } from './confirmation.ts';
-import type { NamedValues, RingClient, Row } from './ring-client.ts';
+import type { CassandraClient, NamedValues, Row } from './ring-client.ts';
 import { STATEMENTS } from './statements.ts';
 
 export interface ReadingContext {
-  readonly client: Pick<RingClient, 'read'>;
+  readonly client: Pick<CassandraClient, 'read'>;
   readonly confirmations: Confirmations;
 }
 
@@ -23,7 +23,7 @@ interface AccountOfToken {
 
 /** Reads one row by key. Returns undefined if the row is missing or the key is empty. */
 export async function readRow(
-  client: Pick<RingClient, 'read'>,
+  client: Pick<CassandraClient, 'read'>,
   cql: string,
   keys: NamedValues,
 ): Promise<Row | undefined> {

@@ -20,8 +20,8 @@ export function createMicrosecondClock({
 }: MicrosecondClockOptions): (after?: number) => number {
   let last = 0;
   return (after = 0) => {
-    const chance = Math.floor(random() * MICROSECONDS);
-    last = Math.max(now() * MICROSECONDS + chance, last + 1);
-    return Math.max(last, after + 1 + chance);
+    const jitter = Math.floor(random() * MICROSECONDS);
+    last = Math.max(now() * MICROSECONDS + jitter, last + 1);
+    return Math.max(last, after + 1 + jitter);
   };
 }

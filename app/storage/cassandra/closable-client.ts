@@ -20,8 +20,8 @@ export type ClosableClientOptions = cassandra.DseClientOptions & {
 };
 
 /** The driver tries nodes sequentially, and can wait forever for one that hangs while connecting. */
-const CONNECT_MS_MAX = 30_000;
-const CLOSE_MS_MAX = 5000;
+const CONNECT_TIMEOUT_MS = 30_000;
+const CLOSE_TIMEOUT_MS = 5000;
 
 export function closableClient(driver: typeof cassandra, options: ClosableClientOptions): ClosableClient {
   const client = new driver.Client(options);
@@ -34,14 +34,14 @@ export function closableClient(driver: typeof cassandra, options: ClosableClient
   // which would keep reconnecting.
   client.on('hostRemove', (host: cassandra.Host & { shutdown(): Promise<void> }) => void host.shutdown());
   const close = async () => {
-    await withTimeout(client.shutdown(), CLOSE_MS_MAX).catch(() => undefined);
+    await withTimeout(client.shutdown(), CLOSE_TIMEOUT_MS).catch(() => undefined);
     connections.abort();
   };
   return {
     client,
     connect: async () => {
       try {
-        await withTimeout(client.connect(), CONNECT_MS_MAX);
+        await withTimeout(client.connect(), CONNECT_TIMEOUT_MS);
       } catch (error) {
         await close();
         throw error;
@@ -58,18 +58,18 @@ export function closableClient(driver: typeof cassandra, options: ClosableClient
 function abortableConnections(): { readonly nextSignal: () => AbortSignal; readonly abort: () => void } {
   const controllers = new WeakMap<AbortSignal, AbortController>();
   const signals = new Set<WeakRef<AbortSignal>>();
-  let isOver = false;
+  let isAborted = false;
   return {
     nextSignal: () => {
       for (const signal of signals) if (signal.deref() === undefined) signals.delete(signal);
       const controller = new AbortController();
       controllers.set(controller.signal, controller);
       signals.add(new WeakRef(controller.signal));
-      if (isOver) controller.abort();
+      if (isAborted) controller.abort();
       return controller.signal;
     },
     abort: () => {
-      isOver = true;
+      isAborted = true;
       for (const reference of signals) {
         const signal = reference.deref();
         if (signal !== undefined) controllers.get(signal)?.abort();

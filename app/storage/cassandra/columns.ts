@@ -23,7 +23,7 @@ import {
   text,
   textOrNull,
   writes,
-  writesParts,
+  writesPartial,
 } from './mapping.ts';
 import type { NamedValues, Row } from './ring-client.ts';
 
@@ -82,7 +82,7 @@ export const PASSWORD = {
 
 export const accountRecord: (row: Row) => AccountRecord = reads(ACCOUNT);
 export const newAccountValues = writes({ ...ACCOUNT, ...SEALED });
-export const passwordValues = writesParts(PASSWORD);
+export const passwordValues = writesPartial(PASSWORD);
 const sealedRecord = reads({ ...ACCOUNT, ...SEALED });
 const spellingRecord = reads(SPELLING);
 
@@ -118,7 +118,7 @@ export const SESSION = {
   origin: optionalText('origin'),
 };
 export const sessionValues: (session: SessionRecord & { normalizedEmail: string }) => NamedValues =
-  writesParts(SESSION);
+  writesPartial(SESSION);
 const { normalizedEmail: _email, ...SESSION_WITHOUT_EMAIL } = SESSION;
 const SESSION_STATE = { deviceId: textOrNull('device_id'), deadAt: numberOrNull('dead_at') };
 const readSession = reads({ ...SESSION, ...SESSION_STATE });
@@ -169,7 +169,7 @@ export const DEVICE = {
   pushAuthKey: textOrNull('push_auth_key'),
   availableCommands: textOrNull('available_commands'),
 };
-export const deviceValues = writesParts({ ...DEVICE_KEY, ...DEVICE });
+export const deviceValues = writesPartial({ ...DEVICE_KEY, ...DEVICE });
 const readDevice = reads({ ...DEVICE_KEY, ...DEVICE });
 
 /** Returns undefined if the device is destroyed, or its insert has not replicated yet. */

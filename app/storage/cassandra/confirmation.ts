@@ -6,9 +6,9 @@
 import { createRateLimit } from '../../platform/rate-limit.ts';
 import { StoreUnavailable } from '../errors.ts';
 import type { Requester } from '../ports.ts';
-import { ringUnavailable } from './errors.ts';
+import { cassandraUnavailable } from './errors.ts';
 import type { Fences } from './fences.ts';
-import type { RingClient, Row, Values } from './ring-client.ts';
+import type { CassandraClient, Row, Values } from './ring-client.ts';
 
 /**
  * Both methods throw StoreUnavailable if a limit is reached or another region does not respond. If there is no other
@@ -22,7 +22,7 @@ export interface Confirmations {
 }
 
 interface ConfirmationsOptions {
-  readonly client: Pick<RingClient, 'read' | 'dataCentres'>;
+  readonly client: Pick<CassandraClient, 'read' | 'dataCentres'>;
   readonly fences: Pick<Fences, 'isFenced'>;
   /** The local data center. */
   readonly dataCentre: string;
@@ -56,14 +56,14 @@ export function createConfirmations(options: ConfirmationsOptions): Confirmation
       inFlight -= 1;
     }
   };
-  const servesAlone = (keyspace: string) => {
+  const isOnlyActiveRegion = (keyspace: string) => {
     const all = client.dataCentres(keyspace);
     return all.includes(dataCentre) && all.every((one) => one === dataCentre || fences.isFenced(one));
   };
 
   return {
     rows: (cql, keys, requester) =>
-      servesAlone('picl')
+      isOnlyActiveRegion('picl')
         ? client.read(cql, keys)
         : bounded(requester, () => client.read(cql, keys, { confirmed: 'each-quorum' })),
     claims: async (cql, keys, requester) => {
@@ -72,7 +72,7 @@ export function createConfirmations(options: ConfirmationsOptions): Confirmation
       } catch (error) {
         // SERIAL is tried even if all other regions are fenced, because a witness can complete the quorum and may have
         // claims that this region lacks.
-        if (!(error instanceof StoreUnavailable) || !servesAlone('picl_claims')) throw error;
+        if (!(error instanceof StoreUnavailable) || !isOnlyActiveRegion('picl_claims')) throw error;
         return client.read(cql, keys);
       }
     },
@@ -81,5 +81,5 @@ export function createConfirmations(options: ConfirmationsOptions): Confirmation
 
 function tooMany(what: string): StoreUnavailable {
   const remedy = 'this is temporary; if it persists, a client is guessing tokens or many clients share one IP address';
-  return ringUnavailable({ kind: 'busy', what, remedy });
+  return cassandraUnavailable({ kind: 'busy', what, remedy });
 }

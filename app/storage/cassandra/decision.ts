@@ -2,7 +2,7 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { StoreUnavailable } from '../errors.ts';
-import type { Decided, RingClient, Row, Values } from './ring-client.ts';
+import type { CassandraClient, LwtResult, Row, Values } from './ring-client.ts';
 
 export interface Statement {
   readonly cql: string;
@@ -18,7 +18,7 @@ export interface Statement {
  */
 export type ChangeState = 'mine' | 'as-seen' | 'moved' | 'obscured';
 
-export interface Decision {
+export interface Lwt {
   readonly scope: 'world' | 'region';
   /** The conditional statement. Its values are fixed up front, so retries are identical. */
   readonly change: Statement;
@@ -34,12 +34,10 @@ export interface Decision {
 }
 
 /** `row` is the current row with at least the condition's columns, or undefined if it does not exist. */
-export type DecisionOutcome =
-  | { readonly outcome: 'done' }
-  | { readonly outcome: 'moved'; readonly row: Row | undefined };
+export type LwtOutcome = { readonly outcome: 'done' } | { readonly outcome: 'moved'; readonly row: Row | undefined };
 
-export interface DecisionOptions {
-  readonly client: Pick<RingClient, 'read' | 'decide'>;
+export interface LwtOptions {
+  readonly client: Pick<CassandraClient, 'read' | 'decide'>;
   readonly now: () => number;
   /** No attempt starts after this time, in ms on the `now` clock. */
   readonly deadline: number;
@@ -48,25 +46,25 @@ export interface DecisionOptions {
 }
 
 /** Random backoff between attempts, so that competing writers do not collide again. */
-const PAUSE_MS_MIN = 10;
-const PAUSE_MS_MAX = 60;
+const MIN_BACKOFF_MS = 10;
+const MAX_BACKOFF_MS = 60;
 
 /**
  * Runs an LWT. Returns `done` only if it was applied, and `moved` only if it was not.
  * @throws StoreUnavailable, with `outcomeUnknown` if the outcome could not be resolved before the deadline.
  */
-export async function decideOnce(decision: Decision, options: DecisionOptions): Promise<DecisionOutcome> {
+export async function executeLwt(lwt: Lwt, options: LwtOptions): Promise<LwtOutcome> {
   const { now, deadline, pause = wait } = options;
   if (now() >= deadline)
     throw new StoreUnavailable('the deadline passed before the first attempt of a conditional write');
-  const first = await tryChange(decision, options);
+  const first = await tryChange(lwt, options);
   if (!(first instanceof StoreUnavailable)) return first.applied ? DONE : { outcome: 'moved', row: first.row };
   if (!first.outcomeUnknown) throw first;
   while (now() < deadline) {
-    const outcome = await resolveUnknown(decision, options);
+    const outcome = await resolveUnknown(lwt, options);
     if (outcome === 'obscured') break;
     if (outcome !== undefined) return outcome;
-    await pause(PAUSE_MS_MIN + Math.random() * (PAUSE_MS_MAX - PAUSE_MS_MIN));
+    await pause(MIN_BACKOFF_MS + Math.random() * (MAX_BACKOFF_MS - MIN_BACKOFF_MS));
   }
   throw first;
 }
@@ -77,11 +75,8 @@ const DONE = { outcome: 'done' } as const;
  * Resolves the outcome of earlier attempts, and retries if the condition still holds. Returns undefined if the outcome
  * is still unknown.
  */
-async function resolveUnknown(
-  decision: Decision,
-  options: DecisionOptions,
-): Promise<DecisionOutcome | 'obscured' | undefined> {
-  const { readBack, classify, scope, again } = decision;
+async function resolveUnknown(lwt: Lwt, options: LwtOptions): Promise<LwtOutcome | 'obscured' | undefined> {
+  const { readBack, classify, scope, again } = lwt;
   const { client, now, deadline } = options;
   // A serial read completes any in-progress Paxos round that it finds before it returns the row.
   const confirmed = scope === 'world' ? 'serial' : 'local-serial';
@@ -97,26 +92,26 @@ async function resolveUnknown(
       return 'obscured';
     case 'as-seen':
       // If this retry is rejected, an earlier attempt may still have been applied late, so the row must be read again.
-      return now() < deadline && (await isApplied(decision, options)) ? DONE : undefined;
+      return now() < deadline && (await isApplied(lwt, options)) ? DONE : undefined;
   }
 }
 
-async function isApplied(change: Pick<Decision, 'change' | 'scope'>, options: DecisionOptions): Promise<boolean> {
-  const decided = await tryChange(change, options);
-  return !(decided instanceof StoreUnavailable) && decided.applied;
+async function isApplied(change: Pick<Lwt, 'change' | 'scope'>, options: LwtOptions): Promise<boolean> {
+  const result = await tryChange(change, options);
+  return !(result instanceof StoreUnavailable) && result.applied;
 }
 
 function tryChange(
-  { change, scope }: Pick<Decision, 'change' | 'scope'>,
-  { client }: DecisionOptions,
-): Promise<Decided | StoreUnavailable> {
+  { change, scope }: Pick<Lwt, 'change' | 'scope'>,
+  { client }: LwtOptions,
+): Promise<LwtResult | StoreUnavailable> {
   return catchUnavailable(client.decide(change.cql, change.values, scope));
 }
 
 /** Returns a StoreUnavailable error as a value instead of throwing it. */
-export async function catchUnavailable<Answer>(asked: Promise<Answer>): Promise<Answer | StoreUnavailable> {
+export async function catchUnavailable<Result>(request: Promise<Result>): Promise<Result | StoreUnavailable> {
   try {
-    return await asked;
+    return await request;
   } catch (error) {
     if (error instanceof StoreUnavailable) return error;
     throw error;

@@ -1,20 +1,20 @@
 /** Queues of messages between devices, stored in Cassandra as plain rows with a TTL. */
 
-import { eachOf } from '../../platform/each-of.ts';
+import { forEachConcurrent } from '../../platform/each-of.ts';
 import { type AccountStore, isQueueFull } from '../ports.ts';
 import { deviceCommandValues, numberOf, textOf } from './columns.ts';
 import { catchUnavailable } from './decision.ts';
 import { DEVICE_COMMAND_SECONDS } from './lifetimes.ts';
-import type { RingClient } from './ring-client.ts';
+import type { CassandraClient } from './ring-client.ts';
 import { STATEMENTS } from './statements.ts';
 import type { StoreContext } from './step.ts';
 
-type DeviceCommandSteps = Pick<AccountStore, 'addDeviceCommand' | 'acknowledgeDeviceCommands'>;
+type DeviceCommandOperations = Pick<AccountStore, 'addDeviceCommand' | 'acknowledgeDeviceCommands'>;
 
 /** Devices of one account whose queues are read or deleted concurrently. */
-const DEVICES_AT_ONCE = 16;
+const DEVICE_CONCURRENCY = 16;
 
-export function createDeviceCommandSteps({ client }: StoreContext): DeviceCommandSteps {
+export function createDeviceCommandOperations({ client }: StoreContext): DeviceCommandOperations {
   return {
     addDeviceCommand: async (message) => {
       const { uid, deviceId } = message;
@@ -44,7 +44,7 @@ export function createDeviceCommandSteps({ client }: StoreContext): DeviceComman
 
     acknowledgeDeviceCommands: async ({ uid, id }, { given, seen, givenAt }) => {
       const keyOf = (index: number) => ({ uid, device_id: id, message_index: index });
-      const give = (index: number) => {
+      const markDelivered = (index: number) => {
         const at = client.timestamp(index);
         // The delivery marker must expire with the message, whose index is its write time.
         const secondsLeft = DEVICE_COMMAND_SECONDS - Math.floor((at - index) / 1_000_000);
@@ -52,9 +52,9 @@ export function createDeviceCommandSteps({ client }: StoreContext): DeviceComman
         const mark = { ...keyOf(index), given_at: givenAt };
         return client.write(STATEMENTS.giveDeviceCommand, { ...mark, written_at: at, seconds });
       };
-      const forget = (index: number) =>
+      const remove = (index: number) =>
         client.write(STATEMENTS.forgetDeviceCommand, { ...keyOf(index), written_at: client.timestamp(index) });
-      await Promise.all([...given.map(give), ...seen.map(forget)]);
+      await Promise.all([...given.map(markDelivered), ...seen.map(remove)]);
     },
   };
 }
@@ -63,19 +63,19 @@ export function createDeviceCommandSteps({ client }: StoreContext): DeviceComman
  * Deletes a device's queued messages. Best effort: the change that made them obsolete has succeeded and must not be
  * reported as failed. On failure, the client logs the error and the messages expire by TTL.
  */
-export async function deleteMessages(client: RingClient, { uid, id }: { uid: string; id: string }): Promise<void> {
+export async function deleteMessages(client: CassandraClient, { uid, id }: { uid: string; id: string }): Promise<void> {
   const values = { uid, device_id: id, written_at: client.timestamp() };
   await catchUnavailable(client.write(STATEMENTS.forgetDeviceCommands, values));
 }
 
 /** Deletes the queued messages of all devices of an account. Best effort, like {@link deleteMessages}. */
-export async function deleteAccountMessages(client: RingClient, uid: string): Promise<void> {
+export async function deleteAccountMessages(client: CassandraClient, uid: string): Promise<void> {
   await catchUnavailable(eachDevice(client, uid, (id) => deleteMessages(client, { uid, id })));
 }
 
 /** Runs `work` for each device that is not destroyed, regardless of its generation. */
-async function eachDevice(client: RingClient, uid: string, work: (id: string) => Promise<void>): Promise<void> {
+async function eachDevice(client: CassandraClient, uid: string, work: (id: string) => Promise<void>): Promise<void> {
   const rows = await client.read(STATEMENTS.readDeviceDeaths, { uid });
   const ids = rows.filter((row) => row['dead_at'] === null).map((row) => textOf(row, 'id'));
-  await eachOf(ids, { atOnce: DEVICES_AT_ONCE }, work);
+  await forEachConcurrent(ids, { atOnce: DEVICE_CONCURRENCY }, work);
 }

@@ -5,7 +5,7 @@ import { type AccountReader, type AccountStore, DEVICES_MAX } from '../ports.ts'
 import { claimOfToken, findRow, readRow } from './claims.ts';
 import { deviceValues, liveDeviceRecord, numberOf, sessionRecord, textOf } from './columns.ts';
 import { SESSION_SECONDS } from './lifetimes.ts';
-import type { RingClient, Row } from './ring-client.ts';
+import type { CassandraClient, Row } from './ring-client.ts';
 import {
   type AttachedDevice,
   claimSession,
@@ -18,19 +18,19 @@ import {
 } from './session-device.ts';
 import { markDeviceDead, markSessionDead, removeFromList, setDeviceOfSession } from './session-steps.ts';
 import { STATEMENTS } from './statements.ts';
-import { deadlineOf, finishStep, requesterFor, type StoreContext } from './step.ts';
+import { afterPartialWrite, deadlineOf, requesterFor, type StoreContext } from './step.ts';
 
-type DeviceSteps = Pick<AccountStore, 'registerDevice' | 'updateDevice' | 'killDevice'>;
+type DeviceOperations = Pick<AccountStore, 'registerDevice' | 'updateDevice' | 'killDevice'>;
 type DeviceContext = StoreContext & { readonly reader: Pick<AccountReader, 'devicesOf'> };
-type Step<Name extends keyof DeviceSteps> = (
+type Operation<Name extends keyof DeviceOperations> = (
   context: DeviceContext,
-  ...parameters: Parameters<DeviceSteps[Name]>
-) => ReturnType<DeviceSteps[Name]>;
+  ...parameters: Parameters<DeviceOperations[Name]>
+) => ReturnType<DeviceOperations[Name]>;
 
 /** Maximum rows of destroyed devices that one registration cleans up. */
 const CLEARED_MAX = 20;
 
-export function createDeviceSteps(context: DeviceContext): DeviceSteps {
+export function createDeviceOperations(context: DeviceContext): DeviceOperations {
   return {
     registerDevice: (device) => registerDevice(context, device),
     updateDevice: (device) => updateDevice(context, device),
@@ -38,7 +38,7 @@ export function createDeviceSteps(context: DeviceContext): DeviceSteps {
   };
 }
 
-const registerDevice: Step<'registerDevice'> = async (context, device) => {
+const registerDevice: Operation<'registerDevice'> = async (context, device) => {
   const { client } = context;
   const deadline = deadlineOf(context);
   const [session, rows] = await Promise.all([
@@ -56,12 +56,12 @@ const registerDevice: Step<'registerDevice'> = async (context, device) => {
   if (claimed.outcome === 'held') return { outcome: 'session-has-device', deviceId: claimed.deviceId };
   // A device that is inherited after a password change overwrites its row of the previous generation.
   const previous = rows.find((row) => row['id'] === device.id);
-  await finishStep(writeDevice(client, device, numberOf(previous, 'birth_written_at')));
-  await finishStep(setDeviceOfSession(client, session, device.id));
+  await afterPartialWrite(writeDevice(client, device, numberOf(previous, 'birth_written_at')));
+  await afterPartialWrite(setDeviceOfSession(client, session, device.id));
   return { outcome: 'registered' };
 };
 
-const updateDevice: Step<'updateDevice'> = async (context, { sessionStoredId, ...changes }) => {
+const updateDevice: Operation<'updateDevice'> = async (context, { sessionStoredId, ...changes }) => {
   const { client } = context;
   const { uid, id } = changes;
   const deadline = deadlineOf(context);
@@ -80,20 +80,21 @@ const updateDevice: Step<'updateDevice'> = async (context, { sessionStoredId, ..
   if (claimed.outcome === 'held') return { outcome: 'session-has-device', deviceId: claimed.deviceId };
   // Update the device row last. After a crash before that, the old session is still valid and a retry completes the
   // move.
-  const pointedAt = await finishStep(setDeviceOfSession(client, target, id));
-  await finishStep(writeDevice(client, { ...changes, sessionStoredId }, after));
+  const pointedAt = await afterPartialWrite(setDeviceOfSession(client, target, id));
+  await afterPartialWrite(writeDevice(client, { ...changes, sessionStoredId }, after));
   // Write, then read: if a concurrent writer destroys the device, at least one of the two sees the other's change.
-  const isDead = liveDeviceRecord(await finishStep(readRow(client, STATEMENTS.readDevice, { uid, id }))) === undefined;
+  const isDead =
+    liveDeviceRecord(await afterPartialWrite(readRow(client, STATEMENTS.readDevice, { uid, id }))) === undefined;
   // A concurrent destroy revokes one of the two sessions. Detach both, so that the surviving session remains usable
   // without a device.
   for (const session of isDead ? [before, { ...target, pointedAt }] : [before]) {
-    await finishStep(setDeviceOfSession(client, session, ''));
-    await finishStep(freeSession(context, { session, deviceId: id, deadline }));
+    await afterPartialWrite(setDeviceOfSession(client, session, ''));
+    await afterPartialWrite(freeSession(context, { session, deviceId: id, deadline }));
   }
   return { outcome: isDead ? 'unknown-device' : 'updated' };
 };
 
-const killDevice: Step<'killDevice'> = async (context, { uid, id }, { deadAt }) => {
+const killDevice: Operation<'killDevice'> = async (context, { uid, id }, { deadAt }) => {
   const { client } = context;
   const deadline = deadlineOf(context);
   const known = await findLiveDevice(context, { uid, id });
@@ -102,10 +103,13 @@ const killDevice: Step<'killDevice'> = async (context, { uid, id }, { deadAt }) 
   // Revoke the session first, which also hides the device. If the device were marked first, a retry could no longer
   // find its session.
   await markSessionDead(client, session.storedId, deadAt);
-  await finishStep(Promise.all([markDeviceDead(client, known.device, deadAt), removeFromList(client, session)]));
-  const movedTo = textOf(await finishStep(readRow(client, STATEMENTS.readDevice, { uid, id })), 'session_stored_id');
-  if (movedTo !== '' && movedTo !== session.storedId) await finishStep(markSessionDead(client, movedTo, deadAt));
-  const isFirst = await finishStep(endAttachment(context, { session, deviceId: id, deadline, deadAt }));
+  await afterPartialWrite(Promise.all([markDeviceDead(client, known.device, deadAt), removeFromList(client, session)]));
+  const movedTo = textOf(
+    await afterPartialWrite(readRow(client, STATEMENTS.readDevice, { uid, id })),
+    'session_stored_id',
+  );
+  if (movedTo !== '' && movedTo !== session.storedId) await afterPartialWrite(markSessionDead(client, movedTo, deadAt));
+  const isFirst = await afterPartialWrite(endAttachment(context, { session, deviceId: id, deadline, deadAt }));
   return isFirst ? 'destroyed' : 'unknown-device';
 };
 
@@ -141,7 +145,11 @@ async function isFull({ reader }: DeviceContext, rows: readonly Row[], session: 
 }
 
 /** Writes the given fields of a device. @param after the timestamp of the previous write. */
-function writeDevice(client: RingClient, device: Parameters<typeof deviceValues>[0], after?: number): Promise<void> {
+function writeDevice(
+  client: CassandraClient,
+  device: Parameters<typeof deviceValues>[0],
+  after?: number,
+): Promise<void> {
   const values = { ...deviceValues(device), written_at: client.timestamp(after), seconds: SESSION_SECONDS };
   return client.write(STATEMENTS.writeDevice, values);
 }
@@ -149,7 +157,7 @@ function writeDevice(client: RingClient, device: Parameters<typeof deviceValues>
 /**
  * Deletes the rows of destroyed devices. If a row is resurrected without `dead_at`, its revoked session still hides it.
  */
-async function clearDeadDevices(client: RingClient, uid: Hex, rows: readonly Row[]): Promise<void> {
+async function clearDeadDevices(client: CassandraClient, uid: Hex, rows: readonly Row[]): Promise<void> {
   const dead = rows.filter((row) => numberOf(row, 'dead_at') > 0).slice(0, CLEARED_MAX);
   const clear = (row: Row) => {
     const after = Math.max(numberOf(row, 'birth_written_at'), numberOf(row, 'death_written_at'));

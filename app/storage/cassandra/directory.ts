@@ -7,11 +7,11 @@ import type { Hex } from '../../accounts/hex.ts';
 import type { AccountKey } from '../ports.ts';
 import { readRow } from './claims.ts';
 import { numberOf, textOf } from './columns.ts';
-import { DEAD_SECONDS, NO_EXPIRY_SECONDS, PENDING_ENTRY_SECONDS } from './lifetimes.ts';
-import type { RingClient, Row } from './ring-client.ts';
+import { NO_EXPIRY_SECONDS, PENDING_ENTRY_SECONDS, REVOCATION_SECONDS } from './lifetimes.ts';
+import type { CassandraClient, Row } from './ring-client.ts';
 import { STATEMENTS } from './statements.ts';
 
-type Writer = Pick<RingClient, 'read' | 'write' | 'timestamp'>;
+type Writer = Pick<CassandraClient, 'read' | 'write' | 'timestamp'>;
 
 /** Call before the claim is written. The entry has a TTL, so it expires if the account is never created. */
 export function writePendingEntry(client: Writer, account: AccountKey): Promise<void> {
@@ -27,8 +27,8 @@ export function writePermanentEntry(client: Writer, account: AccountKey): Promis
  * Call after the account is deleted. Clears the email, and marks the uid as deleted for as long as the account's tokens
  * may be presented.
  */
-export function writeEndedEntry(client: Writer, { uid }: Pick<AccountKey, 'uid'>): Promise<void> {
-  return writeEntry(client, { uid, normalizedEmail: '' }, { seconds: DEAD_SECONDS });
+export function writeDeletedEntry(client: Writer, { uid }: Pick<AccountKey, 'uid'>): Promise<void> {
+  return writeEntry(client, { uid, normalizedEmail: '' }, { seconds: REVOCATION_SECONDS });
 }
 
 /**
@@ -51,7 +51,7 @@ export interface StoredEntry extends AccountKey {
  * Reads the entry in a row. Returns undefined if the email was cleared, or the entry is pending (the account is still
  * being created).
  */
-export function lastingEntry(row: Row): StoredEntry | undefined {
+export function toPermanentEntry(row: Row): StoredEntry | undefined {
   const normalizedEmail = textOf(row, 'normalized_email');
   const { seconds_left: secondsLeft } = row;
   // A long TTL does not mean pending: older releases kept a deleted account's email for the lifetime of its tokens.
@@ -61,8 +61,8 @@ export function lastingEntry(row: Row): StoredEntry | undefined {
 }
 
 /** Clears the email in the entry of a deleted account. */
-export function endEntry(client: Writer, { uid, writtenAt: after }: StoredEntry): Promise<void> {
-  return writeEntry(client, { uid, normalizedEmail: '' }, { seconds: DEAD_SECONDS, after });
+export function clearEntry(client: Writer, { uid, writtenAt: after }: StoredEntry): Promise<void> {
+  return writeEntry(client, { uid, normalizedEmail: '' }, { seconds: REVOCATION_SECONDS, after });
 }
 
 function writeEntry(

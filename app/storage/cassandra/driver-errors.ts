@@ -4,21 +4,21 @@
  */
 
 import { SecretUnavailable } from '../../platform/secrets.ts';
-import type { RingFault } from './errors.ts';
+import type { CassandraFailure } from './errors.ts';
 import { SchemaRefused } from './schema-version.ts';
 
 /** A Cassandra node in the local data center. `reason` is its last connection error, if any. */
-export interface RingNodeState {
+export interface DriverNodeState {
   readonly address: string;
   readonly isUp: boolean;
   readonly reason?: unknown;
 }
 
 /** The settings and node states that error messages mention. */
-export interface RingFaultContext {
+export interface DiagnosisContext {
   readonly dataCentre: string;
   readonly roleSecret: string;
-  readonly nodes: readonly RingNodeState[];
+  readonly nodes: readonly DriverNodeState[];
 }
 
 /** The fields that a driver, TLS or socket error may have. */
@@ -66,13 +66,13 @@ const UNTRUSTED: readonly unknown[] = [
   'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
   'CERT_SIGNATURE_FAILURE',
 ];
-const OUT_OF_TIME: readonly unknown[] = ['CERT_HAS_EXPIRED', 'CERT_NOT_YET_VALID'];
+const CERT_VALIDITY_CODES: readonly unknown[] = ['CERT_HAS_EXPIRED', 'CERT_NOT_YET_VALID'];
 
 /**
  * These kinds take priority when nodes fail for different reasons, because misconfiguration persists while a down node
  * may recover.
  */
-const PERMANENT_KINDS: readonly RingFault['kind'][] = [
+const PERMANENT_KINDS: readonly CassandraFailure['kind'][] = [
   'login',
   'authority',
   'address',
@@ -82,14 +82,16 @@ const PERMANENT_KINDS: readonly RingFault['kind'][] = [
 ];
 
 /** Diagnoses a driver error. Returns undefined for a bug in our code, such as an invalid statement. */
-export function ringFaultOf(error: unknown, context: RingFaultContext): RingFault | undefined {
+export function diagnoseDriverError(error: unknown, context: DiagnosisContext): CassandraFailure | undefined {
   if (error instanceof SecretUnavailable) {
     const remedy = 'create the secret with picl-idp keys init, and give this role permission to read it';
     return { kind: 'secret', what: error.message, remedy };
   }
   if (error instanceof SchemaRefused) return { kind: 'schema', what: error.what, remedy: error.remedy };
   if (!isError(error)) return undefined;
-  return error.name === 'ResponseError' ? refusalFault(error, context) : connectionFault(error, context);
+  return error.name === 'ResponseError'
+    ? diagnoseResponseError(error, context)
+    : diagnoseConnectionError(error, context);
 }
 
 /**
@@ -97,12 +99,12 @@ export function ringFaultOf(error: unknown, context: RingFaultContext): RingFaul
  * @param isConditional whether it was an LWT. An Unavailable error at a serial level precedes the Paxos proposal, so
  * nothing was applied; at another level it comes from the commit.
  */
-export function mayHaveHappened(error: unknown, { isConditional }: { isConditional: boolean }): boolean {
+export function mayHaveApplied(error: unknown, { isConditional }: { isConditional: boolean }): boolean {
   if (!isError(error)) return true;
   const { name, code, requestNotWritten, innerErrors, consistencies } = error;
   if (name === 'NoHostAvailableError')
     return Object.values(innerErrors ?? {}).some(
-      (inner) => isError(inner) && wasSent(inner) && mayHaveHappened(inner, { isConditional }),
+      (inner) => isError(inner) && wasSent(inner) && mayHaveApplied(inner, { isConditional }),
     );
   if (requestNotWritten === true) return false;
   if (name !== 'ResponseError') return true;
@@ -130,19 +132,19 @@ function wasSent(error: DriverError): boolean {
   return error.isSocketError === true || error.name === 'OperationTimedOutError' || error.name === 'ResponseError';
 }
 
-function refusalFault(error: DriverError, context: RingFaultContext): RingFault | undefined {
+function diagnoseResponseError(error: DriverError, context: DiagnosisContext): CassandraFailure | undefined {
   const { code, consistencies } = error;
   if (code === RESPONSE.invalid && error.message.includes(DISK_GUARDRAIL)) return fullDisk(error);
   if (code === RESPONSE.syntax || code === RESPONSE.invalid) return undefined;
   if (code === RESPONSE.unauthorized) {
-    if (error.message.startsWith('Unable to perform authorization')) return loginsUnreadable(error.message, context);
+    if (error.message.startsWith('Unable to perform authorization')) return authUnavailable(error.message, context);
     const remedy = `run picl-idp cluster init to grant permissions to the role in ${context.roleSecret}`;
     return { kind: 'rights', what: `Cassandra rejected a statement: ${error.message}`, remedy };
   }
   if (code === RESPONSE.unavailable)
-    return LOCAL_LEVELS.includes(consistencies) ? halfUp(error, context) : otherRegion(error);
-  const isOfMany = consistencies !== undefined && !LOCAL_LEVELS.includes(consistencies);
-  if (isOfMany && (code === RESPONSE.writeTimeout || code === RESPONSE.readTimeout)) return otherRegion(error);
+    return LOCAL_LEVELS.includes(consistencies) ? noLocalQuorum(error, context) : noGlobalQuorum(error);
+  const isCrossRegion = consistencies !== undefined && !LOCAL_LEVELS.includes(consistencies);
+  if (isCrossRegion && (code === RESPONSE.writeTimeout || code === RESPONSE.readTimeout)) return noGlobalQuorum(error);
   if (code === RESPONSE.overloaded) {
     const remedy = 'the cluster needs more or faster nodes for this load';
     return { kind: 'busy', what: `Cassandra is overloaded: ${error.message}`, remedy };
@@ -150,7 +152,7 @@ function refusalFault(error: DriverError, context: RingFaultContext): RingFault 
   return slow(error.message, context);
 }
 
-function halfUp({ required, alive }: DriverError, context: RingFaultContext): RingFault {
+function noLocalQuorum({ required, alive }: DriverError, context: DiagnosisContext): CassandraFailure {
   const counts = required === undefined ? '' : ` (${required} needed, ${alive} alive)`;
   return {
     kind: 'half-up',
@@ -159,7 +161,7 @@ function halfUp({ required, alive }: DriverError, context: RingFaultContext): Ri
   };
 }
 
-function fullDisk({ message }: DriverError): RingFault {
+function fullDisk({ message }: DriverError): CassandraFailure {
   return {
     kind: 'full',
     what: `Cassandra rejects writes because a node's disk is full: ${message}`,
@@ -168,7 +170,7 @@ function fullDisk({ message }: DriverError): RingFault {
   };
 }
 
-function otherRegion({ message, consistencies }: DriverError): RingFault {
+function noGlobalQuorum({ message, consistencies }: DriverError): CassandraFailure {
   if (consistencies === ALL_REPLICAS) {
     return {
       kind: 'other-region',
@@ -184,7 +186,7 @@ function otherRegion({ message, consistencies }: DriverError): RingFault {
   };
 }
 
-function slow(message: string, context: RingFaultContext): RingFault {
+function slow(message: string, context: DiagnosisContext): CassandraFailure {
   return {
     kind: 'slow',
     what: `Cassandra did not respond in time: ${message}; node states: ${nodesText(context)}`,
@@ -193,15 +195,15 @@ function slow(message: string, context: RingFaultContext): RingFault {
 }
 
 /** Diagnoses a failed connection, or a request for which no connection was available. */
-function connectionFault(error: DriverError, context: RingFaultContext): RingFault | undefined {
-  if (error.name === 'NoHostAvailableError') return noNodeFault(error, context);
+function diagnoseConnectionError(error: DriverError, context: DiagnosisContext): CassandraFailure | undefined {
+  if (error.name === 'NoHostAvailableError') return diagnoseNoHostAvailable(error, context);
   if (error.name === 'BusyConnectionError') {
     const remedy = 'add an instance, or raise CASSANDRA_REQUESTS_MAX if Cassandra has spare capacity';
     return { kind: 'busy', what: error.message, remedy };
   }
   if (error.name === 'OperationTimedOutError' || error.name === 'AskTimedOut') {
     const up = context.nodes.filter(({ isUp }) => isUp).length;
-    return 2 * up > context.nodes.length ? slow(error.message, context) : halfUp(error, context);
+    return 2 * up > context.nodes.length ? slow(error.message, context) : noLocalQuorum(error, context);
   }
   return isConnectionLost(error) ? slow('the connection to a node was closed', context) : undefined;
 }
@@ -210,17 +212,19 @@ function connectionFault(error: DriverError, context: RingFaultContext): RingFau
  * Diagnoses NoHostAvailableError from its per-node errors. Also uses the recorded connection errors, because some
  * causes appear only on reconnects.
  */
-function noNodeFault({ innerErrors }: DriverError, context: RingFaultContext): RingFault {
+function diagnoseNoHostAvailable({ innerErrors }: DriverError, context: DiagnosisContext): CassandraFailure {
   const reasons = Object.entries(innerErrors ?? {}).map(([endpoint, reason]) => ({
     address: endpoint.slice(0, endpoint.lastIndexOf(':')),
     reason,
   }));
   const known = [...reasons, ...context.nodes.filter(({ isUp }) => !isUp)];
-  const faults = known.flatMap(({ address, reason }) => settingsFault(reason, { ...context, address }) ?? []);
-  const lasting = PERMANENT_KINDS.flatMap((kind) => faults.filter((fault) => fault.kind === kind))[0];
-  if (lasting !== undefined) return lasting;
+  const faults = known.flatMap(
+    ({ address, reason }) => diagnoseMisconfiguration(reason, { ...context, address }) ?? [],
+  );
+  const permanent = PERMANENT_KINDS.flatMap((kind) => faults.filter((fault) => fault.kind === kind))[0];
+  if (permanent !== undefined) return permanent;
   const [refusal] = known.flatMap(({ reason }) =>
-    isError(reason) && reason.name === 'ResponseError' ? (refusalFault(reason, context) ?? []) : [],
+    isError(reason) && reason.name === 'ResponseError' ? (diagnoseResponseError(reason, context) ?? []) : [],
   );
   if (refusal !== undefined) return refusal;
   const nodes = context.nodes.map((node) => ({
@@ -236,14 +240,14 @@ function noNodeFault({ innerErrors }: DriverError, context: RingFaultContext): R
 }
 
 /** Diagnoses a node's error that is caused by wrong settings, secrets or certificates. */
-function settingsFault(
+function diagnoseMisconfiguration(
   reason: unknown,
-  context: RingFaultContext & { readonly address: string },
-): RingFault | undefined {
+  context: DiagnosisContext & { readonly address: string },
+): CassandraFailure | undefined {
   const { address, roleSecret, dataCentre } = context;
   if (!isError(reason)) return undefined;
   const { name, code, message, cert } = reason;
-  if (name === 'AuthenticationError') return loginFault(message, context);
+  if (name === 'AuthenticationError') return diagnoseAuthError(message, context);
   if (name === 'ArgumentError') {
     const found = /\[(.*)\]/.exec(message)?.[1] ?? 'others';
     return {
@@ -254,7 +258,7 @@ function settingsFault(
   }
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
     const own = cert?.subjectaltname?.replaceAll('IP Address:', '') ?? 'another';
-    return addressFault(address, own);
+    return addressMismatch(address, own);
   }
   if (UNTRUSTED.includes(code))
     return {
@@ -262,7 +266,7 @@ function settingsFault(
       what: `the CA in ${roleSecret} did not sign the certificate of Cassandra node ${address} (${code})`,
       remedy: 'authorityPem in that secret must be the certificate from the secret ring-authority/clients',
     };
-  if (OUT_OF_TIME.includes(code))
+  if (CERT_VALIDITY_CODES.includes(code))
     return {
       kind: 'certificate',
       what: `the certificate of Cassandra node ${address} has expired or is not yet valid (${code})`,
@@ -281,7 +285,7 @@ function settingsFault(
  * Reports a contact point that is not a node's own address. Requests through a load balancer, for example, would reach
  * arbitrary nodes.
  */
-export function addressFault(address: string, own: string): RingFault {
+export function addressMismatch(address: string, own: string): CassandraFailure {
   return {
     kind: 'address',
     what: `the Cassandra node reached at ${address} has the address ${own}`,
@@ -289,8 +293,8 @@ export function addressFault(address: string, own: string): RingFault {
   };
 }
 
-function loginFault(message: string, context: RingFaultContext): RingFault {
-  if (message.startsWith('Unable to perform authentication')) return loginsUnreadable(message, context);
+function diagnoseAuthError(message: string, context: DiagnosisContext): CassandraFailure {
+  if (message.startsWith('Unable to perform authentication')) return authUnavailable(message, context);
   return {
     kind: 'login',
     what: `Cassandra rejected the credentials in ${context.roleSecret}: ${message}`,
@@ -303,7 +307,7 @@ function loginFault(message: string, context: RingFaultContext): RingFault {
  * Cassandra stores roles and permissions in tables. Without a quorum for those tables, it rejects even valid
  * credentials.
  */
-function loginsUnreadable(message: string, context: RingFaultContext): RingFault {
+function authUnavailable(message: string, context: DiagnosisContext): CassandraFailure {
   return {
     kind: 'half-up',
     what: `Cassandra cannot verify credentials: ${message}; node states: ${nodesText(context)}`,
@@ -311,7 +315,7 @@ function loginsUnreadable(message: string, context: RingFaultContext): RingFault
   };
 }
 
-function nodesText({ nodes }: Pick<RingFaultContext, 'nodes'>): string {
+function nodesText({ nodes }: Pick<DiagnosisContext, 'nodes'>): string {
   if (nodes.length === 0) return 'none is known';
   return nodes.map(({ address, isUp, reason }) => `${address} ${isUp ? 'up' : `down${reasonText(reason)}`}`).join(', ');
 }

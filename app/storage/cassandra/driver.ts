@@ -8,21 +8,21 @@ import { withTimeout } from '../../platform/bounded-calls.ts';
 import type { Log } from '../../platform/log.ts';
 import type { StoreSettings } from '../settings.ts';
 import { type ClosableClient, type ClosableClientOptions, closableClient } from './closable-client.ts';
-import type { RingNodeState } from './driver-errors.ts';
+import type { DriverNodeState } from './driver-errors.ts';
 import { openRoleLogin, type RoleLogin } from './role-login.ts';
 import { createSilenceCheck, SILENCE_CHECK_MS } from './silent-connections.ts';
 
-export type RingSettings = Extract<StoreSettings, { readonly STORE: 'cassandra' }>;
+export type CassandraStoreSettings = Extract<StoreSettings, { readonly STORE: 'cassandra' }>;
 
 /** The part of the driver that the store uses. */
-export interface RingDriver {
+export interface CassandraDriver {
   readonly client: Pick<cassandra.Client, 'execute'>;
   /** Returns the local nodes: the contact points and the nodes that the driver discovered. */
-  nodes(): readonly RingNodeState[];
+  nodes(): readonly DriverNodeState[];
   /** For each local node, returns the address that was dialed and the address that the node reports for itself. */
-  answerers(): Promise<readonly { readonly dialled: string; readonly own: string }[]>;
+  reportedAddresses(): Promise<readonly { readonly dialled: string; readonly own: string }[]>;
   /** Returns the contact points that belong to another data center. */
-  strangers(): readonly { readonly address: string; readonly dataCentre: string }[];
+  remoteContactPoints(): readonly { readonly address: string; readonly dataCentre: string }[];
   /** Data centres in which a keyspace has replicas, by name. */
   dataCentres(keyspace: string): readonly string[];
   shutdown(): Promise<void>;
@@ -60,9 +60,9 @@ const CANNOT_CONNECT = 'There was an error when trying to connect to the host ';
  * @param connectionErrors is updated with the last connection error of each node, keyed by address.
  */
 export async function connectDriver(
-  settings: RingSettings,
+  settings: CassandraStoreSettings,
   { log, connectionErrors }: { log: Log; connectionErrors: Map<string, unknown> },
-): Promise<RingDriver> {
+): Promise<CassandraDriver> {
   // Imported lazily, so that only services on Cassandra load the driver.
   const { default: driver } = await import('cassandra-driver');
   const login = await openRoleLogin({ driver, reference: settings.CASSANDRA_ROLE_SECRET, log });
@@ -72,7 +72,7 @@ export async function connectDriver(
     await opened.connect();
     return opened;
   };
-  const { client, close } = await openWithEither(open, login);
+  const { client, close } = await openWithFallbackLogin(open, login);
   const silenceCheck = setInterval(createSilenceCheck(client, HEARTBEAT_MS), SILENCE_CHECK_MS).unref();
   const hosts = () => client.hosts.values().filter(({ datacenter }) => datacenter === settings.CASSANDRA_DATA_CENTRE);
   return {
@@ -89,17 +89,17 @@ export async function connectDriver(
         reason: connectionErrors.get(address),
       }));
     },
-    answerers: () =>
+    reportedAddresses: () =>
       Promise.all(
         hosts()
           .filter((host) => host.isUp())
           .map(async (host) => {
-            const asked = client.execute('SELECT rpc_address FROM system.local', [], { host });
-            const { rows } = await withTimeout(asked, settings.CASSANDRA_REQUEST_MS_MAX);
+            const query = client.execute('SELECT rpc_address FROM system.local', [], { host });
+            const { rows } = await withTimeout(query, settings.CASSANDRA_REQUEST_MS_MAX);
             return { dialled: addressOf(host.address), own: String(rows[0]?.['rpc_address']) };
           }),
       ),
-    strangers: () =>
+    remoteContactPoints: () =>
       client.hosts
         .values()
         .map(({ address, datacenter }) => ({ address: addressOf(address), dataCentre: datacenter }))
@@ -127,7 +127,7 @@ export async function connectDriver(
  * Retries once if an authentication failure switched the credentials. During a rotation, Cassandra may not have the
  * newest password yet.
  */
-async function openWithEither(open: () => Promise<ClosableClient>, login: RoleLogin): Promise<ClosableClient> {
+async function openWithFallbackLogin(open: () => Promise<ClosableClient>, login: RoleLogin): Promise<ClosableClient> {
   const edition = await login.edition();
   try {
     return await open();
@@ -161,14 +161,14 @@ function watch(
   client.on('hostAdd', (host: cassandra.Host) => connectionErrors.has(addressOf(host.address)) && reportUp(host));
 }
 
-interface ClientParts {
-  readonly settings: RingSettings;
+interface ClientDeps {
+  readonly settings: CassandraStoreSettings;
   readonly login: RoleLogin;
 }
 
-function clientOptions(driver: typeof cassandra, { settings, login }: ClientParts): ClosableClientOptions {
+function clientOptions(driver: typeof cassandra, { settings, login }: ClientDeps): ClosableClientOptions {
   const { policies, types } = driver;
-  const requestMsMax = settings.CASSANDRA_REQUEST_MS_MAX;
+  const requestTimeoutMs = settings.CASSANDRA_REQUEST_MS_MAX;
   return {
     applicationName: 'picl-idp',
     contactPoints: [...settings.CASSANDRA_CONTACT_POINTS],
@@ -190,7 +190,7 @@ function clientOptions(driver: typeof cassandra, { settings, login }: ClientPart
         localDc: settings.CASSANDRA_DATA_CENTRE,
       }),
       reconnection: new policies.reconnection.ExponentialReconnectionPolicy(RECONNECT_MS_MIN, RECONNECT_MS_MAX, false),
-      retry: onceElsewhere(driver),
+      retry: retryOnceOnNextHost(driver),
       speculativeExecution: new policies.speculativeExecution.ConstantSpeculativeExecutionPolicy(
         SPECULATION_DELAY_MS,
         SPECULATIONS_MAX,
@@ -199,14 +199,14 @@ function clientOptions(driver: typeof cassandra, { settings, login }: ClientPart
     pooling: {
       coreConnectionsPerHost: { [types.distance.local]: 1, [types.distance.remote]: 0 },
       heartBeatInterval: HEARTBEAT_MS,
-      // In the worst case, every request goes to the same node twice. RingClient enforces the real limit.
+      // In the worst case, every request goes to the same node twice. CassandraClient enforces the real limit.
       maxRequestsPerConnection: Math.min(2 * settings.CASSANDRA_REQUESTS_MAX, 32_000),
       warmup: true,
     },
     socketOptions: {
-      connectTimeout: requestMsMax,
-      // Slightly below RingClient's timeout, so that the driver can report which node did not respond.
-      readTimeout: Math.floor(0.95 * requestMsMax),
+      connectTimeout: requestTimeoutMs,
+      // Slightly below CassandraClient's timeout, so that the driver can report which node did not respond.
+      readTimeout: Math.floor(0.95 * requestTimeoutMs),
       defunctReadTimeoutThreshold: TIMED_OUT_MAX,
     },
     maxPrepared: STATEMENTS_MAX,
@@ -221,7 +221,7 @@ function clientOptions(driver: typeof cassandra, { settings, login }: ClientPart
 /**
  * Retries an idempotent request once on another node, except after a client-side timeout. Never retries other requests.
  */
-function onceElsewhere({ policies, errors }: typeof cassandra): cassandra.policies.retry.RetryPolicy {
+function retryOnceOnNextHost({ policies, errors }: typeof cassandra): cassandra.policies.retry.RetryPolicy {
   const policy = new policies.retry.RetryPolicy();
   const decide = (info: cassandra.policies.retry.OperationInfo, consistency: cassandra.types.consistencies) =>
     info.nbRetry === 0 && info.executionOptions.isIdempotent()

@@ -1,13 +1,13 @@
 /** Purges the marker rows of deleted accounts, because their key is the former user's email address. */
 
 import { numberOf } from './columns.ts';
-import { ENDED_ACCOUNT_SECONDS } from './lifetimes.ts';
-import type { RingClient, Row } from './ring-client.ts';
+import { DELETED_ACCOUNT_SECONDS } from './lifetimes.ts';
+import type { CassandraClient, Row } from './ring-client.ts';
 import { STATEMENTS } from './statements.ts';
 
 /** Whether the account was deleted so long ago that no backup still contains it as live. */
-export function isForgettable(row: Row, now: number): boolean {
-  return row['state'] === 'dead' && numberOf(row, 'ended_at') < now - ENDED_ACCOUNT_SECONDS * 1000;
+export function isPurgeable(row: Row, now: number): boolean {
+  return row['state'] === 'dead' && numberOf(row, 'ended_at') < now - DELETED_ACCOUNT_SECONDS * 1000;
 }
 
 /**
@@ -17,13 +17,13 @@ export function isForgettable(row: Row, now: number): boolean {
  * @returns whether the row was removed; false if the email has a new account.
  * @throws StoreUnavailable if any replica does not respond.
  */
-export async function forgetEndedAccount(
-  client: Pick<RingClient, 'read' | 'decide'>,
+export async function purgeDeletedAccount(
+  client: Pick<CassandraClient, 'read' | 'decide'>,
   { normalizedEmail, now }: { readonly normalizedEmail: string; readonly now: number },
 ): Promise<boolean> {
   const key = { normalized_email: normalizedEmail };
   const [row] = await client.read(STATEMENTS.readWholeAccount, key, { confirmed: 'all' });
-  if (row === undefined || !isForgettable(row, now)) return false;
+  if (row === undefined || !isPurgeable(row, now)) return false;
   const { applied } = await client.decide(STATEMENTS.forgetDeadAccount, { ...key, seen_uid: row['uid'] }, 'world');
   return applied;
 }

@@ -27,15 +27,15 @@ const PUBLIC_REASONS = {
 const REMEDY_TEXT = 'see the log, and picl-idp doctor';
 
 /** A diagnosed failure of Cassandra or its settings. It may contain node addresses, but never a secret. */
-export interface RingFault {
+export interface CassandraFailure {
   readonly kind: keyof typeof PUBLIC_REASONS;
   readonly what: string;
   readonly remedy: string;
 }
 
 /** Creates a StoreUnavailable error whose message states the problem and the fix. */
-export function ringUnavailable(
-  fault: RingFault,
+export function cassandraUnavailable(
+  fault: CassandraFailure,
   options: { readonly cause?: unknown; readonly outcomeUnknown?: boolean } = {},
 ): StoreUnavailable {
   const publicReason = `${PUBLIC_REASONS[fault.kind]}: ${REMEDY_TEXT}`;
@@ -43,8 +43,8 @@ export function ringUnavailable(
 }
 
 /** Finds the diagnosis attached to an error or to any of its causes. */
-export function describeRingFault(error: unknown): RingFault | undefined {
+export function findCassandraFailure(error: unknown): CassandraFailure | undefined {
   if (!(error instanceof Error)) return undefined;
-  if (error instanceof StoreUnavailable && 'fault' in error) return error.fault as RingFault;
-  return describeRingFault(error.cause);
+  if (error instanceof StoreUnavailable && 'fault' in error) return error.fault as CassandraFailure;
+  return findCassandraFailure(error.cause);
 }

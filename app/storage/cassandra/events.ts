@@ -9,7 +9,7 @@ import type { AccountEvent, StoredAccountEvent } from '../records.ts';
 import { eventValues, isLive, numberOf, storedEvent, textOf } from './columns.ts';
 import { catchUnavailable } from './decision.ts';
 import { EVENT_SECONDS } from './lifetimes.ts';
-import type { RingClient, Row } from './ring-client.ts';
+import type { CassandraClient, Row } from './ring-client.ts';
 import { STATEMENTS } from './statements.ts';
 import { deadlineOf, type StoreContext } from './step.ts';
 
@@ -27,7 +27,7 @@ export interface EventFeed {
     emittedAs: NoInfer<Outcome>,
     change: { readonly account: { readonly normalizedEmail: string }; readonly events: readonly AccountEvent[] },
     /** Must not start an LWT after the deadline. */
-    step: (deadline: number) => Promise<Outcome>,
+    operation: (deadline: number) => Promise<Outcome>,
   ): Promise<Outcome>;
   /** Delivery is at least once: an event may be duplicated if its writer stalled during the change. */
   after(cursor: string | undefined, limit: number): Promise<readonly StoredAccountEvent[]>;
@@ -47,10 +47,10 @@ const WRITER_BYTES = 8;
  * until no earlier event can still be in flight: 4 s until the last attempt starts, 2 s for each of two writes, and
  * about as much again for slow writes and clock skew between nodes.
  */
-const WITHHELD_MS = 15_000;
+const VISIBILITY_DELAY_MS = 15_000;
 
 /** A stalled writer or node can apply a change later than that. After this time, a pending event is dropped. */
-const UNDECIDED_MS_MAX = 120_000;
+const PENDING_TIMEOUT_MS = 120_000;
 
 /** Exceeds the event retention, so one read returns every hour. */
 const HOURS_MAX = EVENT_SECONDS / 3600 + 24;
@@ -73,9 +73,9 @@ export function createEventFeed(context: FeedContext): EventFeed {
       { normalized_email: pendingEmail },
       { confirmed: 'serial' },
     );
-    const hasHappened = isTrue(event, claim);
+    const hasHappened = wasApplied(event, claim);
     const firstPlacedAt = firstCursorOf(event.cursor);
-    if (!hasHappened && now - firstPlacedAt < UNDECIDED_MS_MAX) {
+    if (!hasHappened && now - firstPlacedAt < PENDING_TIMEOUT_MS) {
       for (const later of await placed([event], firstPlacedAt)) await write(later, { pendingEmail });
     }
     await (hasHappened ? write : drop)(event, { after: numberOf(row, 'written_at') });
@@ -91,25 +91,25 @@ export function createEventFeed(context: FeedContext): EventFeed {
       };
     },
 
-    withEvents: async (emittedAs, { account: { normalizedEmail: pendingEmail }, events }, step) => {
+    withEvents: async (emittedAs, { account: { normalizedEmail: pendingEmail }, events }, operation) => {
       const deadline = deadlineOf(context);
-      if (events.length === 0) return step(deadline);
+      if (events.length === 0) return operation(deadline);
       const all = await placed(events);
       for (const event of all) await write(event, { pendingEmail });
-      const ended = await catchUnavailable(step(deadline));
-      if (ended instanceof StoreUnavailable && ended.outcomeUnknown) throw ended;
+      const outcome = await catchUnavailable(operation(deadline));
+      if (outcome instanceof StoreUnavailable && outcome.outcomeUnknown) throw outcome;
       // If this write fails, the next reader of the feed resolves the event.
-      for (const event of all) await catchUnavailable((ended === emittedAs ? write : drop)(event));
-      if (ended instanceof StoreUnavailable) throw ended;
-      return ended;
+      for (const event of all) await catchUnavailable((outcome === emittedAs ? write : drop)(event));
+      if (outcome instanceof StoreUnavailable) throw outcome;
+      return outcome;
     },
 
     after: async (cursor, limit) => {
-      const now = await ringTime(client);
+      const now = await readClusterTime(client);
       const events: StoredAccountEvent[] = [];
       for await (const row of rowsAfter(context, { cursor, limit })) {
         const event = storedEvent(row);
-        if (now - cursorTime(event.cursor) < WITHHELD_MS) break;
+        if (now - cursorTime(event.cursor) < VISIBILITY_DELAY_MS) break;
         const happened = await catchUnavailable(hasHappened(row, event, now));
         // The cursor must not pass an event whose outcome is unknown.
         if (happened instanceof StoreUnavailable) break;
@@ -121,7 +121,7 @@ export function createEventFeed(context: FeedContext): EventFeed {
   };
 }
 
-interface Written {
+interface WriteOptions {
   /**
    * Marks the event as pending. This email's claim shows whether the change was applied. @default the event is
    * committed
@@ -140,14 +140,14 @@ function createEventWriter({ client, region }: FeedContext) {
   return {
     /** @param firstPlacedAt the time of the original cursor, when requeuing events. */
     placed: async (events: readonly AccountEvent[], firstPlacedAt?: number): Promise<readonly StoredAccountEvent[]> => {
-      const ms = cursorAt(await ringTime(client));
+      const ms = cursorAt(await readClusterTime(client));
       const first = firstPlacedAt === undefined ? [] : [firstPlacedAt];
       return events.map((event) => {
         count += 1;
         return { ...event, cursor: [ms, String(count).padStart(COUNT_DIGITS, '0'), writer, ...first].join('-') };
       });
     },
-    write: async (event: StoredAccountEvent, { pendingEmail = '', after }: Written = {}): Promise<void> => {
+    write: async (event: StoredAccountEvent, { pendingEmail = '', after }: WriteOptions = {}): Promise<void> => {
       const hour = hourOf(event.cursor);
       if (hour !== hourWritten) {
         await client.write(STATEMENTS.writeEventHour, { region, hour, written_at: client.timestamp(), seconds });
@@ -156,13 +156,13 @@ function createEventWriter({ client, region }: FeedContext) {
       const values = { region, hour, ...eventValues(event), pending_email: pendingEmail };
       await client.write(STATEMENTS.writeEvent, { ...values, written_at: client.timestamp(after), seconds });
     },
-    drop: ({ cursor }: StoredAccountEvent, { after }: Written = {}): Promise<void> =>
+    drop: ({ cursor }: StoredAccountEvent, { after }: WriteOptions = {}): Promise<void> =>
       client.write(STATEMENTS.dropEvent, { region, hour: hourOf(cursor), cursor, written_at: client.timestamp(after) }),
   };
 }
 
 /** Reads Cassandra's clock, in ms. Cursors use it so that they do not depend on the clocks of writers and readers. */
-async function ringTime(client: Pick<RingClient, 'read'>): Promise<number> {
+async function readClusterTime(client: Pick<CassandraClient, 'read'>): Promise<number> {
   const [row] = await client.read(STATEMENTS.readTime, []);
   return numberOf(row, 'ms');
 }
@@ -196,15 +196,15 @@ async function* rowsAfter(
     let rows: readonly Row[] = [];
     do {
       const after = textOf(rows.at(-1), 'cursor') || cursor;
-      const asked = { region, hour: numberOf(row, 'hour'), after, rows_max: limit };
-      rows = await client.read(STATEMENTS.eventsAfter, asked);
+      const query = { region, hour: numberOf(row, 'hour'), after, rows_max: limit };
+      rows = await client.read(STATEMENTS.eventsAfter, query);
       yield* rows;
     } while (rows.length === limit);
   }
 }
 
 /** Whether the account's claim shows that the event's change was applied. */
-function isTrue({ kind, uid, details }: AccountEvent, claim: Row | undefined): boolean {
+function wasApplied({ kind, uid, details }: AccountEvent, claim: Row | undefined): boolean {
   if (kind === 'delete') return !isLive(claim, uid);
   // If the account was deleted since, a separate event reports that.
   if (!isLive(claim, uid)) return false;

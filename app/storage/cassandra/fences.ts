@@ -1,7 +1,7 @@
 /** Polls `picl.fences` for the region that an operator has fenced (declared lost). */
 
 import type { Log } from '../../platform/log.ts';
-import type { RingClient } from './ring-client.ts';
+import type { CassandraClient } from './ring-client.ts';
 
 /** The fence state from the last successful read, however old. */
 export interface Fences {
@@ -34,14 +34,14 @@ export function activeFence(rows: readonly FenceRow[], serving: readonly string[
 }
 
 interface FencesOptions {
-  readonly client: Pick<RingClient, 'read' | 'dataCentres'>;
+  readonly client: Pick<CassandraClient, 'read' | 'dataCentres'>;
   readonly log: Log;
   /** Poll interval. Jitter shortens it by up to 25%, so that services do not poll simultaneously. @default 2000 */
   readonly everyMs?: number;
 }
 
-const EVERY_MS = 2000;
-const SHORTER_MAX = 0.25;
+const POLL_INTERVAL_MS = 2000;
+const MAX_JITTER = 0.25;
 /**
  * The first poll and every 15th after it read all regions, because a partitioned region may have missed its own fence.
  */
@@ -53,17 +53,17 @@ export const FENCES = "SELECT region, fenced, at, reason FROM picl.fences WHERE 
  * region was fenced too, it finds out one poll after the partition heals.
  * @throws StoreUnavailable if the first read fails.
  */
-export async function openFences({ client, log, everyMs = EVERY_MS }: FencesOptions): Promise<Fences> {
+export async function openFences({ client, log, everyMs = POLL_INTERVAL_MS }: FencesOptions): Promise<Fences> {
   let active: Fence | undefined;
   let timer: NodeJS.Timeout | undefined;
   let isClosed = false;
-  let looks = 0;
+  let polls = 0;
 
   const readRows = () => {
-    const here = () => client.read(FENCES, []);
-    looks += 1;
-    const asksAll = active !== undefined || looks % ALL_REGIONS_EVERY === 1;
-    return asksAll ? client.read(FENCES, [], { confirmed: 'each-quorum' }).catch(here) : here();
+    const readLocal = () => client.read(FENCES, []);
+    polls += 1;
+    const readsAllRegions = active !== undefined || polls % ALL_REGIONS_EVERY === 1;
+    return readsAllRegions ? client.read(FENCES, [], { confirmed: 'each-quorum' }).catch(readLocal) : readLocal();
   };
   const refresh = async () => {
     const before = active?.region;
@@ -72,21 +72,21 @@ export async function openFences({ client, log, everyMs = EVERY_MS }: FencesOpti
     if (before !== undefined) log.warn({ fencedRegion: before }, 'a region is no longer fenced');
     if (active !== undefined) log.warn({ fencedRegion: active.region, reason: active.reason }, 'a region is fenced');
   };
-  const lookLater = () => {
+  const schedulePoll = () => {
     if (isClosed) return;
     timer = setTimeout(
       // If a poll fails, keep the last known state. The client logs the failure.
       () =>
         refresh()
           .catch(() => undefined)
-          .finally(lookLater),
-      everyMs * (1 - Math.random() * SHORTER_MAX),
+          .finally(schedulePoll),
+      everyMs * (1 - Math.random() * MAX_JITTER),
     );
     timer.unref();
   };
 
   await refresh();
-  lookLater();
+  schedulePoll();
   return {
     isFenced: (region) => active?.region === region,
     close: () => {

@@ -9,14 +9,14 @@ import { StoreUnavailable } from '../errors.ts';
 import type { AccountStore, PruneOptions } from '../ports.ts';
 import { readRow } from './claims.ts';
 import { hasEnded, isLive, numberOf, textOf } from './columns.ts';
-import { endEntry, lastingEntry, repairEntry } from './directory.ts';
-import { forgetEndedAccount, isForgettable } from './ended-accounts.ts';
-import type { RingClient, Row } from './ring-client.ts';
+import { clearEntry, repairEntry, toPermanentEntry } from './directory.ts';
+import { isPurgeable, purgeDeletedAccount } from './ended-accounts.ts';
+import type { CassandraClient, Row } from './ring-client.ts';
 import { STATEMENTS } from './statements.ts';
 
-type JanitorClient = Pick<RingClient, 'read' | 'write' | 'decide' | 'timestamp'>;
+type JanitorClient = Pick<CassandraClient, 'read' | 'write' | 'decide' | 'timestamp'>;
 /** Processes one row. @returns whether it wrote anything. */
-type Look = (row: Row, now: number) => Promise<boolean>;
+type RowVisitor = (row: Row, now: number) => Promise<boolean>;
 
 /** Maximum rows scanned per table and call. */
 const ROWS_MAX = 200;
@@ -29,37 +29,37 @@ export function createJanitor(
   client: JanitorClient,
   store: Pick<AccountStore, 'deleteAccount'>,
 ): (options: PruneOptions) => Promise<number> {
-  const walks = [
-    createWalk(client, {
+  const scans = [
+    createScan(client, {
       first: STATEMENTS.firstAccounts,
       after: STATEMENTS.accountsAfter,
       key: 'normalized_email',
-      look: async (row, now) => (await deleteIfExpired(store, row, now)) || lookAfterAccount(client, row, now),
+      visit: async (row, now) => (await deleteIfExpired(store, row, now)) || maintainAccount(client, row, now),
     }),
-    createWalk(client, {
+    createScan(client, {
       first: STATEMENTS.firstEntries,
       after: STATEMENTS.entriesAfter,
       key: 'uid',
-      look: (row) => lookAfterEntry(client, row),
+      visit: (row) => maintainEntry(client, row),
     }),
   ];
   return async ({ now, rowsMax }) => {
     const limit = Math.min(ROWS_MAX, rowsMax);
     let written = 0;
-    for (const walk of walks) if (written < limit) written += await walk(now, limit - written);
+    for (const scan of scans) if (written < limit) written += await scan(now, limit - written);
     return written;
   };
 }
 
-interface Walk {
+interface TableScan {
   readonly first: string;
   readonly after: string;
   /** The partition key column. */
   readonly key: string;
-  readonly look: Look;
+  readonly visit: RowVisitor;
 }
 
-function createWalk(client: JanitorClient, { first, after, key, look }: Walk) {
+function createScan(client: JanitorClient, { first, after, key, visit }: TableScan) {
   // Start at a random token, so that processes cover different ranges and frequent restarts do not rescan the same
   // rows.
   let last: string | undefined = randomUUID();
@@ -69,7 +69,7 @@ function createWalk(client: JanitorClient, { first, after, key, look }: Walk) {
         ? await client.read(first, { rows_max: limit })
         : await client.read(after, { [key]: last, rows_max: limit });
     let written = 0;
-    for (const row of rows) if (await look(row, now)) written += 1;
+    for (const row of rows) if (await visit(row, now)) written += 1;
     last = rows.length < limit ? undefined : textOf(rows.at(-1), key);
     return written;
   };
@@ -84,38 +84,38 @@ async function deleteIfExpired(store: Pick<AccountStore, 'deleteAccount'>, row: 
   if (!isLive(row) || !isExpiredSignUp(signUp, now)) return false;
   const account = { uid: textOf(row, 'uid'), normalizedEmail: textOf(row, 'normalized_email') };
   const deletion = { deadAt: now, onlyUnverified: true, events: [] };
-  return ifAllAnswer(async () => (await store.deleteAccount(account, deletion)) === 'deleted');
+  return skipIfUnavailable(async () => (await store.deleteAccount(account, deletion)) === 'deleted');
 }
 
-async function lookAfterAccount(client: JanitorClient, row: Row, now: number): Promise<boolean> {
+async function maintainAccount(client: JanitorClient, row: Row, now: number): Promise<boolean> {
   const normalizedEmail = textOf(row, 'normalized_email');
   const uid = textOf(row, 'uid');
   // Accounts always have a uid. Skip a malformed row, so that it cannot abort every scan.
   if (uid === '') return false;
   if (isLive(row)) return repairEntry(client, { uid, normalizedEmail });
-  return isForgettable(row, now) && ifAllAnswer(() => forgetEndedAccount(client, { normalizedEmail, now }));
+  return isPurgeable(row, now) && skipIfUnavailable(() => purgeDeletedAccount(client, { normalizedEmail, now }));
 }
 
 /** Clears the email from an index entry whose account was deleted or never created. */
-async function lookAfterEntry(client: JanitorClient, row: Row): Promise<boolean> {
-  const entry = lastingEntry(row);
+async function maintainEntry(client: JanitorClient, row: Row): Promise<boolean> {
+  const entry = toPermanentEntry(row);
   if (entry === undefined) return false;
   const { uid, normalizedEmail } = entry;
   const key = { normalized_email: normalizedEmail };
   const claim = await readRow(client, STATEMENTS.readAccount, key);
   if (isLive(claim, uid)) return false;
-  return ifAllAnswer(async () => {
+  return skipIfUnavailable(async () => {
     const [confirmed] = hasEnded(claim, uid)
       ? [claim]
       : await client.read(STATEMENTS.readAccount, key, { confirmed: 'serial' });
     if (isLive(confirmed, uid)) return false;
-    await endEntry(client, entry);
+    await clearEntry(client, entry);
     return true;
   });
 }
 
 /** Runs work that needs other regions. If they are unavailable, leaves it for a later scan. */
-async function ifAllAnswer(work: () => Promise<boolean>): Promise<boolean> {
+async function skipIfUnavailable(work: () => Promise<boolean>): Promise<boolean> {
   try {
     return await work();
   } catch (error) {

@@ -18,14 +18,14 @@ export const SESSION_SECONDS = 400 * DAY;
  * TTL of the revocation markers of sessions and devices. The margin over the session TTL covers the longest plausible
  * partition: a row that is touched in a region without the marker still expires before the marker does.
  */
-export const DEAD_SECONDS = 500 * DAY;
+export const REVOCATION_SECONDS = 500 * DAY;
 
 /**
  * Minimum retention of a deleted account's row. It exceeds the retention of backups, from which a node could restore
  * the live account. This is not a TTL: live accounts never expire, so a replica that missed the deletion would
  * resurrect the account once the marker expired.
  */
-export const ENDED_ACCOUNT_SECONDS = 40 * DAY;
+export const DELETED_ACCOUNT_SECONDS = 40 * DAY;
 
 /** TTL of a message between devices. */
 export const DEVICE_COMMAND_SECONDS = DEVICE_COMMAND_LIFETIME_MS / 1000;
@@ -34,7 +34,7 @@ export const DEVICE_COMMAND_SECONDS = DEVICE_COMMAND_LIFETIME_MS / 1000;
 export const MAIL_SECONDS = MAIL_LIFETIME_MS / 1000 + HOUR;
 
 /** How long an expired token's row is retained, so that requests for it can be rejected without a cross-region read. */
-const KEPT_SECONDS = 2 * DAY;
+const EXPIRED_RETENTION_SECONDS = 2 * DAY;
 
 /** TTL of a pending uid-to-email entry. It is longer than any account creation takes. */
 export const PENDING_ENTRY_SECONDS = DAY;
@@ -54,7 +54,7 @@ const LIMIT_SECONDS_MAX = 366 * DAY;
  */
 export function oneTimeTokenSeconds(kind: OneTimeTokenKind, { idleMs }: { idleMs: number }): number {
   const lifeMs = kind === 'keyFetchToken' ? idleMs : TOKEN_LIFETIME_MS[kind];
-  return Math.ceil(lifeMs / 1000) + KEPT_SECONDS;
+  return Math.ceil(lifeMs / 1000) + EXPIRED_RETENTION_SECONDS;
 }
 
 /** TTL of a rate limit counter: the time until it expires, plus one minute for clock skew. */

@@ -5,23 +5,23 @@ import type { AccountStore } from '../ports.ts';
 import type { LimitRecord } from '../records.ts';
 import { readRow } from './claims.ts';
 import { limitRecord, limitValues, textOf } from './columns.ts';
-import type { Decision } from './decision.ts';
+import type { Lwt } from './decision.ts';
 import { limitSeconds } from './lifetimes.ts';
 import { readsSeen } from './mapping.ts';
 import type { Row } from './ring-client.ts';
 import { LIMIT_ROW, STATEMENTS } from './statements.ts';
-import { classifyByChange, deadlineOf, decide, pause, type StoreContext } from './step.ts';
+import { classifyByChange, deadlineOf, pause, runLwt, type StoreContext } from './step.ts';
 
 /** Maximum attempts when concurrent callers win the race. */
 const ATTEMPTS_MAX = 40;
 /** A cleared counter. All zeros is equivalent to a missing row. */
-const NOTHING: LimitRecord = { hits: 0, windowStartedAt: 0, blockedUntil: 0, expiresAt: 0 };
+const CLEARED: LimitRecord = { hits: 0, windowStartedAt: 0, blockedUntil: 0, expiresAt: 0 };
 
 const seenLimit = readsSeen(LIMIT_ROW);
 
 type ChangeLimit = AccountStore['changeLimit'];
 
-export function createLimitSteps(context: StoreContext): Pick<AccountStore, 'changeLimit'> {
+export function createLimitOperations(context: StoreContext): Pick<AccountStore, 'changeLimit'> {
   return { changeLimit: (key, options) => changeLimit(context, key, options) };
 }
 
@@ -39,9 +39,9 @@ async function changeLimit(
     const changed = change(valid);
     // Most calls only read the counter: an unchanged one is not written.
     if (changed === valid) return changed;
-    const decided = await decide(context, limitDecision(context, { key, row, now, changed }), deadline);
-    if (decided.outcome === 'done') return changed;
-    ({ row } = decided);
+    const result = await runLwt(context, limitLwt(context, { key, row, now, changed }), deadline);
+    if (result.outcome === 'done') return changed;
+    ({ row } = result);
     await pause();
   }
   throw new StoreUnavailable(`a counter was modified concurrently ${ATTEMPTS_MAX} times: too many callers for one key`);
@@ -54,7 +54,7 @@ interface LimitChange {
   readonly changed: LimitRecord | undefined;
 }
 
-function limitDecision({ region, newId }: StoreContext, { key, row, now, changed = NOTHING }: LimitChange): Decision {
+function limitLwt({ region, newId }: StoreContext, { key, row, now, changed = CLEARED }: LimitChange): Lwt {
   const changeId = newId();
   const seenId = textOf(row, 'change_id');
   const written = { region, key, ...limitValues(changed), change_id: changeId, seconds: limitSeconds(changed, now) };

@@ -14,11 +14,11 @@ import {
 import { readRow } from './claims.ts';
 import { mailValues, numberOf, queuedMail, textOf } from './columns.ts';
 import { MAIL_SECONDS } from './lifetimes.ts';
-import type { RingClient } from './ring-client.ts';
+import type { CassandraClient } from './ring-client.ts';
 import { STATEMENTS } from './statements.ts';
 import type { StoreContext } from './step.ts';
 
-export function createMailReader(client: Pick<RingClient, 'read'>): MailReader {
+export function createMailReader(client: Pick<CassandraClient, 'read'>): MailReader {
   return {
     mailFailedAt: async ({ uid, kind }) => {
       const newest = await readRow(client, STATEMENTS.readNewestMail, { uid, kind });
@@ -28,9 +28,9 @@ export function createMailReader(client: Pick<RingClient, 'read'>): MailReader {
   };
 }
 
-export function createMailSteps({ client, region }: Pick<StoreContext, 'client' | 'region'>): MailStore {
+export function createMailOperations({ client, region }: Pick<StoreContext, 'client' | 'region'>): MailStore {
   const seconds = MAIL_SECONDS;
-  const places = placesOfNewestMinute();
+  const pending = createPendingTracker();
   const newest = ({ uid, kind }: MailEntry) => readRow(client, STATEMENTS.readNewestMail, { uid, kind });
   const isNewest = async (mail: MailEntry) => textOf(await newest(mail), 'id') === mail.id;
   /**
@@ -47,14 +47,14 @@ export function createMailSteps({ client, region }: Pick<StoreContext, 'client' 
     return client.write(STATEMENTS.failMail, { ...failure, written_at: client.timestamp(), seconds });
   };
   const giveUp = async (mail: MailEntry, failedAt: number) => {
-    places.leave(mail);
+    pending.leave(mail);
     await noteFailure(mail, failedAt);
     await empty(mail);
   };
 
   return {
     addMail: async (mail, { waitingMax }) => {
-      const dropped = places.take(mail, waitingMax);
+      const dropped = pending.take(mail, waitingMax);
       const { id, uid, kind, takenAt } = mail;
       const row = { region, minute: minuteOf(mail), ...mailValues(mail) };
       const at = client.timestamp(numberOf(await newest(mail), 'written_at'));
@@ -85,7 +85,7 @@ export function createMailSteps({ client, region }: Pick<StoreContext, 'client' 
     },
 
     endMail: async (mail) => {
-      places.leave(mail);
+      pending.leave(mail);
       await Promise.all([empty(mail), noteFailure(mail, 0)]);
     },
   };
@@ -95,7 +95,7 @@ export function createMailSteps({ client, region }: Pick<StoreContext, 'client' 
  * Tracks the pending emails that this process queued in the current minute, oldest first. Counting the whole queue
  * would be too expensive.
  */
-function placesOfNewestMinute() {
+function createPendingTracker() {
   let newest = 0;
   const taken = new Map<string, MailEntry>();
   const keyOf = ({ uid, kind }: MailEntry) => `${uid} ${kind}`;

@@ -5,28 +5,28 @@
 
 import type { NamedValues, Row, Value } from './ring-client.ts';
 
-export interface Column<Member> {
+export interface Column<Field> {
   readonly name: string;
-  read(value: Value | undefined): Member;
-  write(member: Member): unknown;
+  read(value: Value | undefined): Field;
+  write(member: Field): unknown;
   /** The CQL literal for an empty value. Null is never written. */
   readonly empty: string;
 }
 
 type Columns<Stored> = { readonly [Member in keyof Stored]: Column<Stored[Member]> };
 
-const asItIs = (member: unknown) => member;
+const identity = (member: unknown) => member;
 
 export function text<Text extends string = string>(name: string): Column<Text> {
-  return { name, read: (value) => (typeof value === 'string' ? value : '') as Text, write: asItIs, empty: "''" };
+  return { name, read: (value) => (typeof value === 'string' ? value : '') as Text, write: identity, empty: "''" };
 }
 
 export function number<Numbered extends number = number>(name: string): Column<Numbered> {
-  return { name, read: (value) => (typeof value === 'number' ? value : 0) as Numbered, write: asItIs, empty: '0' };
+  return { name, read: (value) => (typeof value === 'number' ? value : 0) as Numbered, write: identity, empty: '0' };
 }
 
 export function flag(name: string): Column<boolean> {
-  return { name, read: (value) => value === true, write: asItIs, empty: 'false' };
+  return { name, read: (value) => value === true, write: identity, empty: 'false' };
 }
 
 /** Null is stored as an empty string. */
@@ -38,7 +38,7 @@ export function textOrNull(name: string): Column<string | null> {
 /** Undefined leaves the column unwritten. */
 export function optionalText(name: string): Column<string | undefined> {
   const read = (value: unknown) => (typeof value === 'string' && value !== '' ? value : undefined);
-  return { name, read, write: asItIs, empty: "''" };
+  return { name, read, write: identity, empty: "''" };
 }
 
 /** Null is stored as 0. */
@@ -83,44 +83,44 @@ export function writes<Stored>(columns: Columns<Stored>): (record: Stored) => Na
 }
 
 /** Like {@link writes}, for a partial record. A missing field leaves its column unchanged. */
-export function writesParts<Stored>(columns: Columns<Stored>): (part: Partial<Stored>) => NamedValues {
+export function writesPartial<Stored>(columns: Columns<Stored>): (part: Partial<Stored>) => NamedValues {
   return writes(columns as Columns<Partial<Stored>>);
 }
 
 /** Creates a function that extracts the `seen_` parameters for an {@link unchanged} condition from a row. */
-export function readsSeen(columns: Named): (row: Row) => NamedValues {
+export function readsSeen(columns: ColumnList): (row: Row) => NamedValues {
   const all = namesOf(columns).map((name) => [name, `seen_${name}`] as const);
   return (row) => Object.fromEntries(all.map(([name, seen]) => [seen, row[name]]));
 }
 
 /** A column mapping, or a list of column names. */
-type Named = Readonly<Record<string, Pick<Column<unknown>, 'name' | 'empty'>>> | readonly string[];
+type ColumnList = Readonly<Record<string, Pick<Column<unknown>, 'name' | 'empty'>>> | readonly string[];
 
-export function namesOf(columns: Named): readonly string[] {
+export function namesOf(columns: ColumnList): readonly string[] {
   return Array.isArray(columns) ? columns : Object.values(columns).map(({ name }) => name);
 }
 
-const joined = (columns: Named, between: string, one: (name: string) => string) =>
+const joined = (columns: ColumnList, between: string, one: (name: string) => string) =>
   namesOf(columns).map(one).join(between);
 
 /** For SELECT: `a, b`. */
-export const listed = (columns: Named) => joined(columns, ', ', (name) => name);
+export const listed = (columns: ColumnList) => joined(columns, ', ', (name) => name);
 
 /** For INSERT: `(a, b) VALUES (:a, :b)`. */
-export const inserted = (columns: Named) =>
+export const inserted = (columns: ColumnList) =>
   `(${listed(columns)}) VALUES (${joined(columns, ', ', (name) => `:${name}`)})`;
 
 /** For SET: `a = :a, b = :b`. */
-export const set = (columns: Named) => joined(columns, ', ', (name) => `${name} = :${name}`);
+export const set = (columns: ColumnList) => joined(columns, ', ', (name) => `${name} = :${name}`);
 
 /** For SET, to empty the columns: `a = '', b = 0`. */
-export const emptied = (columns: Exclude<Named, readonly string[]>) =>
+export const emptied = (columns: Exclude<ColumnList, readonly string[]>) =>
   Object.values(columns)
     .map(({ name, empty }) => `${name} = ${empty}`)
     .join(', ');
 
 /** For IF, when the columns were never written: `a = null AND b = null`. */
-export const unwritten = (columns: Named) => joined(columns, ' AND ', (name) => `${name} = null`);
+export const unwritten = (columns: ColumnList) => joined(columns, ' AND ', (name) => `${name} = null`);
 
 /** For IF, when the columns have not changed since they were read: `a = :seen_a AND b = :seen_b`. */
-export const unchanged = (columns: Named) => joined(columns, ' AND ', (name) => `${name} = :seen_${name}`);
+export const unchanged = (columns: ColumnList) => joined(columns, ' AND ', (name) => `${name} = :seen_${name}`);

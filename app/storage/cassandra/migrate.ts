@@ -6,13 +6,13 @@
 import { randomUUID } from 'node:crypto';
 import { StoreUnavailable } from '../errors.ts';
 import { digestOf, MIGRATIONS, type Migration, titleOf } from './migrations/list.ts';
-import { type AgreementParts, awaitAgreement } from './schema-agreement.ts';
-import { recordedMigrations, refuseOtherHistory, type SchemaReader, SchemaRefused } from './schema-version.ts';
-import { isDecided, type Statement, watchSigns } from './signs-of-life.ts';
+import { type AgreementOptions, awaitAgreement } from './schema-agreement.ts';
+import { checkMigrationHistory, recordedMigrations, type SchemaReader, SchemaRefused } from './schema-version.ts';
+import { type Statement, tryLwt, watchHeartbeats } from './signs-of-life.ts';
 
 /** A connection to one Cassandra node, with a role that may change the schema. */
 export interface SchemaSession extends SchemaReader {
-  /** Runs a DDL statement without retries, and waits up to STATEMENT_MS_MAX. */
+  /** Runs a DDL statement without retries, and waits up to STATEMENT_TIMEOUT_MS. */
   change(cql: string): Promise<void>;
   /** Runs an LWT or a read at SERIAL. @throws StoreUnavailable, with `outcomeUnknown` if it may have been applied. */
   decide(cql: string, parameters: readonly unknown[]): Promise<readonly Readonly<Record<string, unknown>>[]>;
@@ -26,7 +26,7 @@ export interface MigrationProgress {
   readonly runner?: string;
 }
 
-export interface MigrateParts extends AgreementParts {
+export interface MigrateOptions extends AgreementOptions {
   /** Identifies this process to others that wait for the lock, for example by host name and pid. */
   readonly runner: string;
   readonly onProgress: (progress: MigrationProgress) => void;
@@ -39,11 +39,11 @@ export interface MigrateParts extends AgreementParts {
 /**
  * Timeout of one statement. It is far below SILENT_MS_MAX, so that a runner has stopped before its lock is taken over.
  */
-export const STATEMENT_MS_MAX = 30_000;
+export const STATEMENT_TIMEOUT_MS = 30_000;
 /**
  * A runner sends no heartbeat while it waits for a statement and then for schema agreement, which takes up to 210 s.
  */
-const SILENT_MS_MAX = 300_000;
+const HEARTBEAT_TIMEOUT_MS = 300_000;
 const POLL_MS = 1000;
 const UNKNOWN_OUTCOMES_MAX = 10;
 
@@ -51,7 +51,7 @@ const UNKNOWN_OUTCOMES_MAX = 10;
  * The table id is fixed. If two hosts created the table concurrently with random ids, the cluster would have two tables
  * with the same name.
  */
-const RECORD = `CREATE TABLE IF NOT EXISTS picl_claims.schema_migrations (
+const CREATE_MIGRATIONS_TABLE = `CREATE TABLE IF NOT EXISTS picl_claims.schema_migrations (
   number int PRIMARY KEY,
   name text,
   digest text,
@@ -69,12 +69,12 @@ class MigrationLost extends Error {
 }
 
 /** Lists the migrations that have not completed. Read-only. @throws SchemaRefused */
-export async function pendingSteps(
+export async function listPendingMigrations(
   session: SchemaReader,
   migrations: readonly Migration[] = MIGRATIONS,
 ): Promise<readonly string[]> {
   const recorded = (await recordedMigrations(session)) ?? [];
-  refuseOtherHistory(recorded, migrations);
+  checkMigrationHistory(recorded, migrations);
   return migrations
     .filter(({ number }) => !recorded.some((step) => step.number === number && !step.isRunning))
     .map(titleOf);
@@ -86,21 +86,21 @@ export async function pendingSteps(
  * @returns the migrations that this process ran.
  * @throws SchemaRefused, SchemaDisagreement, MigrationLost, or any session error. Retrying is safe.
  */
-export async function migrateRing(session: SchemaSession, parts: MigrateParts): Promise<readonly string[]> {
-  const { migrations = MIGRATIONS } = parts;
-  await makeRecord(session, parts);
+export async function migrateCassandra(session: SchemaSession, options: MigrateOptions): Promise<readonly string[]> {
+  const { migrations = MIGRATIONS } = options;
+  await ensureMigrationsTable(session, options);
   const ran: string[] = [];
   for (const migration of migrations) {
-    refuseOtherHistory((await recordedMigrations(session)) ?? [], migrations);
-    const claim = await claimStep(session, migration, parts);
+    checkMigrationHistory((await recordedMigrations(session)) ?? [], migrations);
+    const claim = await acquireLock(session, migration, options);
     if (claim === undefined) continue;
-    await runStep(session, { migration, claim, parts });
+    await runMigration(session, { migration, claim, parts: options });
     ran.push(titleOf(migration));
   }
   return ran;
 }
 
-async function makeRecord(session: SchemaSession, parts: MigrateParts): Promise<void> {
+async function ensureMigrationsTable(session: SchemaSession, options: MigrateOptions): Promise<void> {
   if ((await recordedMigrations(session)) !== undefined) return;
   const keyspace = await session.read(
     "SELECT keyspace_name FROM system_schema.keyspaces WHERE keyspace_name = 'picl_claims'",
@@ -108,13 +108,13 @@ async function makeRecord(session: SchemaSession, parts: MigrateParts): Promise<
   );
   if (keyspace.length === 0)
     throw new SchemaRefused({ what: 'the cluster has no keyspace picl_claims', remedy: 'run picl-idp cluster init' });
-  await awaitAgreement(session, parts);
-  await session.change(RECORD);
-  await awaitAgreement(session, parts);
+  await awaitAgreement(session, options);
+  await session.change(CREATE_MIGRATIONS_TABLE);
+  await awaitAgreement(session, options);
 }
 
 /** The lock on a migration. Each heartbeat updates `at`. */
-interface Claim {
+interface MigrationLock {
   readonly owner: string;
   at: number;
 }
@@ -127,17 +127,17 @@ interface MigrationState {
 }
 
 /** Waits for the lock on a migration. @returns undefined if another process has completed the migration. */
-async function claimStep(
+async function acquireLock(
   session: SchemaSession,
   migration: Migration,
-  { runner, now, sleep, onProgress, silentMsMax = SILENT_MS_MAX }: MigrateParts,
-): Promise<Claim | undefined> {
+  { runner, now, sleep, onProgress, silentMsMax = HEARTBEAT_TIMEOUT_MS }: MigrateOptions,
+): Promise<MigrationLock | undefined> {
   const owner = randomUUID();
   const step = titleOf(migration);
-  const watch = watchSigns(now);
+  const watch = watchHeartbeats(now);
   let unknownOutcomes = 0;
   const attempt = async (statement: Statement) => {
-    if (await isDecided(session, statement)) return;
+    if (await tryLwt(session, statement)) return;
     unknownOutcomes += 1;
     if (unknownOutcomes > UNKNOWN_OUTCOMES_MAX)
       throw new StoreUnavailable(`cannot determine which process holds the lock on ${step}`);
@@ -161,64 +161,64 @@ async function claimStep(
   }
 }
 
-async function runStep(
+async function runMigration(
   session: SchemaSession,
-  { migration, claim, parts }: { migration: Migration; claim: Claim; parts: MigrateParts },
+  { migration, claim, parts: options }: { migration: Migration; claim: MigrationLock; parts: MigrateOptions },
 ): Promise<void> {
   const step = titleOf(migration);
-  parts.onProgress({ step, state: 'running' });
+  options.onProgress({ step, state: 'running' });
   try {
-    let asked: unknown;
+    let previousNode: unknown;
     for (const statement of migration.statements) {
       // Nodes may differ in which schema changes they have, so wait for agreement whenever the session moves to another
       // coordinator.
-      const node = await nodeAsked(session);
-      if (node !== asked) await awaitAgreement(session, parts);
-      asked = node;
-      await giveSign(session, { migration, claim, now: parts.now });
+      const node = await coordinatorId(session);
+      if (node !== previousNode) await awaitAgreement(session, options);
+      previousNode = node;
+      await sendHeartbeat(session, { migration, claim, now: options.now });
       await session.change(statement);
     }
-    await awaitAgreement(session, parts);
-    await giveSign(session, { migration, claim, now: parts.now, state: 'done' });
+    await awaitAgreement(session, options);
+    await sendHeartbeat(session, { migration, claim, now: options.now, state: 'done' });
   } catch (error) {
     // Releases the lock, so that the next run need not wait for it to expire. If that fails too, the next run waits.
-    if (!(error instanceof MigrationLost)) await giveUp(session, migration, claim).catch(() => undefined);
+    if (!(error instanceof MigrationLost)) await releaseLock(session, migration, claim).catch(() => undefined);
     throw error;
   }
-  parts.onProgress({ step, state: 'ran' });
+  options.onProgress({ step, state: 'ran' });
 }
 
 /** Returns the coordinator's host id. A load balancer can move the session to another node at any time. */
-async function nodeAsked(session: SchemaReader): Promise<unknown> {
+async function coordinatorId(session: SchemaReader): Promise<unknown> {
   const [local] = await session.read('SELECT host_id FROM system.local', []);
   return local?.['host_id'];
 }
 
 /** @throws MigrationLost */
-async function giveSign(
+async function sendHeartbeat(
   session: SchemaSession,
   {
     migration,
     claim,
     now,
     state = 'running',
-  }: { migration: Migration; claim: Claim; now: () => number; state?: 'running' | 'done' },
+  }: { migration: Migration; claim: MigrationLock; now: () => number; state?: 'running' | 'done' },
 ): Promise<void> {
   const at = Math.max(now(), claim.at + 1);
-  await isDecided(session, {
+  await tryLwt(session, {
     cql: 'UPDATE picl_claims.schema_migrations SET state = ?, at = ? WHERE number = ? IF owner = ? AND at = ?',
     parameters: [state, at, migration.number, claim.owner, claim.at],
   });
-  const standing = await migrationStateOf(session, migration);
-  if (standing?.owner !== claim.owner || standing.at !== at || standing.state !== state) {
+  const current = await migrationStateOf(session, migration);
+  if (current?.owner !== claim.owner || current.at !== at || current.state !== state) {
     throw new MigrationLost(
-      `${titleOf(migration)} was taken over by ${standing?.runner ?? 'an unknown process'}: rerun this command to wait for it to finish`,
+      `${titleOf(migration)} was taken over by ${current?.runner ?? 'an unknown process'}: rerun this command to wait for it to finish`,
     );
   }
   claim.at = at;
 }
 
-async function giveUp(session: SchemaSession, { number }: Migration, { owner }: Claim): Promise<void> {
+async function releaseLock(session: SchemaSession, { number }: Migration, { owner }: MigrationLock): Promise<void> {
   await session.decide(
     "UPDATE picl_claims.schema_migrations SET at = 0 WHERE number = ? IF owner = ? AND state = 'running'",
     [number, owner],

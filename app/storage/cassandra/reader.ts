@@ -27,29 +27,29 @@ import {
   textOf,
 } from './columns.ts';
 import type { Confirmations } from './confirmation.ts';
-import { ringUnavailable } from './errors.ts';
+import { cassandraUnavailable } from './errors.ts';
 import { createMailReader } from './mail-steps.ts';
-import type { RingClient, Row } from './ring-client.ts';
+import type { CassandraClient, Row } from './ring-client.ts';
 import { STATEMENTS } from './statements.ts';
 
 /** Concurrent session reads per list. */
-const SESSIONS_AT_ONCE = 16;
+const READS_PER_LIST = 16;
 /**
  * Concurrent session reads across all lists. This is a small share of the client's limit, so that large lists do not
  * starve other requests.
  */
-const SESSIONS_AT_ONCE_IN_ALL = 64;
+const TOTAL_READS_MAX = 64;
 const SESSIONS_WAITING_MAX = 1024;
 /** Matches the default Cassandra request timeout. */
-const SESSIONS_WAIT_MS_MAX = 2000;
+const QUEUE_TIMEOUT_MS = 2000;
 /**
  * Concurrent list requests per account. Further ones are rejected immediately, so that they do not delay other
  * accounts.
  */
-const LISTS_OF_ONE_MAX = 16;
+const LISTS_PER_ACCOUNT_MAX = 16;
 
 interface CassandraReaderOptions {
-  readonly client: Pick<RingClient, 'read' | 'close'>;
+  readonly client: Pick<CassandraClient, 'read' | 'close'>;
   readonly confirmations: Confirmations;
 }
 
@@ -59,9 +59,9 @@ export function createCassandraReader(context: CassandraReaderOptions): AccountR
   const sessions = limitConcurrency(client);
   /** List requests in flight, by uid. */
   const lists = new Map<string, number>();
-  const listOf = async <Listed>(uid: string, read: () => Promise<Listed>): Promise<Listed> => {
+  const withListLimit = async <Listed>(uid: string, read: () => Promise<Listed>): Promise<Listed> => {
     const before = lists.get(uid) ?? 0;
-    if (before >= LISTS_OF_ONE_MAX) throw tooManyLists(`${before} lists of one account are being read`);
+    if (before >= LISTS_PER_ACCOUNT_MAX) throw tooManyLists(`${before} lists of one account are being read`);
     lists.set(uid, before + 1);
     try {
       return await read();
@@ -96,9 +96,9 @@ export function createCassandraReader(context: CassandraReaderOptions): AccountR
       ]);
       return { token: { ...token, deadAt }, account };
     },
-    devicesOf: (account) => listOf(account.uid, () => devicesOf({ client, sessions }, account)),
+    devicesOf: (account) => withListLimit(account.uid, () => devicesOf({ client, sessions }, account)),
     sessionsOf: ({ uid }) =>
-      listOf(uid, async () => {
+      withListLimit(uid, async () => {
         const listed = await client.read(STATEMENTS.readAccountSessions, { uid });
         const ids = listed.map((row) => textOf(row, 'stored_id'));
         const living: SessionRecord[] = [];
@@ -189,7 +189,7 @@ export function isHeldBy(session: SessionRecord, device: Pick<DeviceRecord, 'uid
 
 /** Reads sessions by stored id, with limited concurrency. */
 async function readSessions(
-  client: Pick<RingClient, 'read'>,
+  client: Pick<CassandraClient, 'read'>,
   ids: readonly string[],
 ): Promise<ReadonlyMap<string, SessionRecord>> {
   const sessions = new Map<string, SessionRecord>();
@@ -203,7 +203,7 @@ async function readSessions(
     }
   };
   try {
-    await Promise.all(Array.from({ length: SESSIONS_AT_ONCE }, readNext));
+    await Promise.all(Array.from({ length: READS_PER_LIST }, readNext));
   } finally {
     // One failed read fails the whole list, so cancel the remaining reads.
     waiting.length = 0;
@@ -214,14 +214,14 @@ async function readSessions(
 /** Wraps a client in a bounded queue. Reads are rejected when the queue is full. */
 function limitConcurrency(client: ReadingContext['client']): ReadingContext['client'] {
   const queue = createWorkQueue({
-    runningMax: SESSIONS_AT_ONCE_IN_ALL,
+    runningMax: TOTAL_READS_MAX,
     waitingMax: SESSIONS_WAITING_MAX,
-    waitMsMax: SESSIONS_WAIT_MS_MAX,
+    waitMsMax: QUEUE_TIMEOUT_MS,
   });
   return {
-    read: async (...asked) => {
+    read: async (...args) => {
       try {
-        return await queue.run(() => client.read(...asked));
+        return await queue.run(() => client.read(...args));
       } catch (error) {
         if (!(error instanceof QueueFull)) throw error;
         throw tooManyLists(`too many session reads are queued for device lists: ${error.message}`);
@@ -231,7 +231,7 @@ function limitConcurrency(client: ReadingContext['client']): ReadingContext['cli
 }
 
 function tooManyLists(what: string): StoreUnavailable {
-  return ringUnavailable({
+  return cassandraUnavailable({
     kind: 'busy',
     what,
     remedy: 'this is temporary; if it persists, a client is repeatedly listing many devices',

@@ -7,9 +7,9 @@ import { setTimeout as wait } from 'node:timers/promises';
 import type { ArrayOrObject, QueryOptions, types } from 'cassandra-driver';
 import { withTimeout } from '../../platform/bounded-calls.ts';
 import { StoreUnavailable } from '../errors.ts';
-import { type RingDriver, ROWS_MAX } from './driver.ts';
-import { isConnectionLost, mayHaveHappened, ringFaultOf } from './driver-errors.ts';
-import { type RingFault, ringUnavailable } from './errors.ts';
+import { type CassandraDriver, ROWS_MAX } from './driver.ts';
+import { diagnoseDriverError, isConnectionLost, mayHaveApplied } from './driver-errors.ts';
+import { type CassandraFailure, cassandraUnavailable } from './errors.ts';
 
 /**
  * A column value. Longs are converted to numbers, uuids to strings and text sets to arrays. An unset column is null.
@@ -37,13 +37,13 @@ export interface ReadOptions {
  * The result of an LWT. If it was not applied, `row` has the current values of the condition's columns, or is undefined
  * if the row does not exist.
  */
-export type Decided = { readonly applied: true } | { readonly applied: false; readonly row: Row | undefined };
+export type LwtResult = { readonly applied: true } | { readonly applied: false; readonly row: Row | undefined };
 
 /**
  * Requests throw StoreUnavailable, with a suggested fix, if Cassandra does not respond in time or too many requests are
  * in flight. Any other error is a bug. Statements are prepared, so pass values as parameters.
  */
-export interface RingClient {
+export interface CassandraClient {
   /**
    * Returns all matching rows, so the statement must be bounded. If a node fails, the read is retried once on another
    * node.
@@ -57,9 +57,9 @@ export interface RingClient {
   write(cql: string, values: Values, options?: { readonly confirmed?: 'each-quorum' }): Promise<void>;
   /**
    * Runs an LWT without retries. Scope `world` uses SERIAL (for keyspace `picl_claims`), and `region` uses
-   * LOCAL_SERIAL. After an error with `outcomeUnknown`, the write may have been applied; see `decideOnce`.
+   * LOCAL_SERIAL. After an error with `outcomeUnknown`, the write may have been applied; see `executeLwt`.
    */
-  decide(cql: string, values: Values, scope: 'world' | 'region'): Promise<Decided>;
+  decide(cql: string, values: Values, scope: 'world' | 'region'): Promise<LwtResult>;
   /**
    * Returns an increasing value for USING TIMESTAMP, in microseconds. To overwrite a row, pass its timestamp as
    * `after`, because it may come from a clock that is ahead.
@@ -70,8 +70,8 @@ export interface RingClient {
   close(): Promise<void>;
 }
 
-interface RingClientOptions {
-  readonly driver: Pick<RingDriver, 'client' | 'nodes' | 'dataCentres' | 'shutdown'>;
+interface CassandraClientOptions {
+  readonly driver: Pick<CassandraDriver, 'client' | 'nodes' | 'dataCentres' | 'shutdown'>;
   readonly dataCentre: string;
   readonly roleSecret: string;
   /**
@@ -82,13 +82,13 @@ interface RingClientOptions {
   readonly requestMsMax: number;
   readonly timestamp: (after?: number) => number;
   /** Called for every failure, without throttling. */
-  readonly report: (fault: RingFault, error: unknown) => void;
+  readonly report: (fault: CassandraFailure, error: unknown) => void;
 }
 
 /** Protocol codes of the consistency levels. */
 const LEVELS = { all: 0x5, 'local-quorum': 0x6, 'each-quorum': 0x7, serial: 0x8, 'local-serial': 0x9 } as const;
 /** Caps cross-region requests, so that an unreachable region cannot use up the whole in-flight limit. */
-const SHARE_OF_ALL_REGIONS = 1 / 4;
+const CROSS_REGION_SHARE = 1 / 4;
 const CLOSE_POLL_MS = 10;
 
 /**
@@ -106,7 +106,12 @@ interface Request {
 }
 
 /** Creates the client on a connected driver. */
-export function createRingClient({ driver, timestamp, report, ...options }: RingClientOptions): RingClient {
+export function createCassandraClient({
+  driver,
+  timestamp,
+  report,
+  ...options
+}: CassandraClientOptions): CassandraClient {
   const { dataCentre, roleSecret, requestsMax, requestMsMax } = options;
   const inFlight = { all: 0, ofAllRegions: 0 };
   let isClosed = false;
@@ -125,7 +130,7 @@ export function createRingClient({ driver, timestamp, report, ...options }: Ring
     }
   };
 
-  const sendTwice = async (request: Request): Promise<types.ResultSet> => {
+  const sendWithRetry = async (request: Request): Promise<types.ResultSet> => {
     try {
       return await send(request);
     } catch (error) {
@@ -134,28 +139,28 @@ export function createRingClient({ driver, timestamp, report, ...options }: Ring
     }
   };
 
-  const ask = async (request: Request): Promise<types.ResultSet> => {
+  const execute = async (request: Request): Promise<types.ResultSet> => {
     const { isWrite, isIdempotent, isOfAllRegions, serialConsistency } = request;
     const isFull =
       inFlight.all >= requestsMax ||
-      (isOfAllRegions && inFlight.ofAllRegions >= Math.max(1, Math.floor(requestsMax * SHARE_OF_ALL_REGIONS)));
-    if (isClosed || isFull) throw refused(isClosed, { ...options, report });
+      (isOfAllRegions && inFlight.ofAllRegions >= Math.max(1, Math.floor(requestsMax * CROSS_REGION_SHARE)));
+    if (isClosed || isFull) throw rejectionError(isClosed, { ...options, report });
     try {
-      const isTwice = !isWrite && !isIdempotent;
-      return await withTimeout(isTwice ? sendTwice(request) : send(request), requestMsMax);
+      const needsOwnRetry = !isWrite && !isIdempotent;
+      return await withTimeout(needsOwnRetry ? sendWithRetry(request) : send(request), requestMsMax);
     } catch (error) {
-      const fault = ringFaultOf(error, { dataCentre, roleSecret, nodes: driver.nodes() });
+      const fault = diagnoseDriverError(error, { dataCentre, roleSecret, nodes: driver.nodes() });
       if (fault === undefined) throw error;
       report(fault, error);
       const isConditional = serialConsistency !== undefined;
       // The cause is omitted, because many requests fail for the same reason and `report` logs it once.
-      throw ringUnavailable(fault, { outcomeUnknown: isWrite && mayHaveHappened(error, { isConditional }) });
+      throw cassandraUnavailable(fault, { outcomeUnknown: isWrite && mayHaveApplied(error, { isConditional }) });
     }
   };
 
   return {
     read: async (cql, values, { confirmed } = {}) => {
-      const result = await ask({
+      const result = await execute({
         cql,
         values,
         consistency: LEVELS[confirmed ?? 'local-quorum'],
@@ -169,14 +174,14 @@ export function createRingClient({ driver, timestamp, report, ...options }: Ring
       return result.rows.map(plainRow);
     },
     write: async (cql, values, { confirmed } = {}) => {
-      refuseNothing(cql, values);
+      assertNoNulls(cql, values);
       const consistency = LEVELS[confirmed ?? 'local-quorum'];
       const isOfAllRegions = confirmed !== undefined;
-      await ask({ cql, values, consistency, isIdempotent: !isOfAllRegions, isWrite: true, isOfAllRegions });
+      await execute({ cql, values, consistency, isIdempotent: !isOfAllRegions, isWrite: true, isOfAllRegions });
     },
     decide: async (cql, values, scope) => {
-      refuseNothing(cql, values);
-      const { rows } = await ask({
+      assertNoNulls(cql, values);
+      const { rows } = await execute({
         cql,
         values,
         // The commit is sent to all replicas but awaited locally, so that the next local read sees it. QUORUM could be
@@ -204,22 +209,22 @@ export function createRingClient({ driver, timestamp, report, ...options }: Ring
   };
 }
 
-function refused(
+function rejectionError(
   isClosed: boolean,
-  { requestsMax, report }: Pick<RingClientOptions, 'requestsMax' | 'report'>,
+  { requestsMax, report }: Pick<CassandraClientOptions, 'requestsMax' | 'report'>,
 ): StoreUnavailable {
   if (isClosed) return new StoreUnavailable('the Cassandra client is closed');
-  const fault: RingFault = {
+  const fault: CassandraFailure = {
     kind: 'busy',
     what: `too many Cassandra requests are in flight (the limit is ${requestsMax}, or a quarter of that across regions)`,
     remedy: 'add an instance, or raise CASSANDRA_REQUESTS_MAX if Cassandra has spare capacity',
   };
   report(fault, undefined);
-  return ringUnavailable(fault);
+  return cassandraUnavailable(fault);
 }
 
 /** Writing null creates a tombstone, which can be lost. Write '' or 0 instead, or leave the column unset. */
-function refuseNothing(cql: string, values: Values): void {
+function assertNoNulls(cql: string, values: Values): void {
   for (const [name, value] of Object.entries(values))
     if (value === null) throw new TypeError(`value ${name} must not be null: ${cql}`);
 }

@@ -5,16 +5,16 @@
 
 import type cassandra from 'cassandra-driver';
 import * as z from 'zod';
-import { createLogPace, type Log } from '../../platform/log.ts';
+import { createLogThrottle, type Log } from '../../platform/log.ts';
 import { readJsonSecret, readPreviousJsonSecret } from '../../platform/secrets.ts';
 
-const ringLogin = z.strictObject({
+const credentialsSchema = z.strictObject({
   username: z.string().min(1).max(64),
   password: z.string().min(1).max(256),
   /** The CA certificate for Cassandra nodes. During a rotation, both CAs are concatenated. */
   authorityPem: z.string().startsWith('-----BEGIN CERTIFICATE-----'),
 });
-type RingLogin = z.infer<typeof ringLogin>;
+type Credentials = z.infer<typeof credentialsSchema>;
 
 export interface RoleLogin {
   /** Authenticates each new connection with the currently selected credentials. */
@@ -49,25 +49,25 @@ const UNTRUSTED = /^(?:SELF_SIGNED_CERT|DEPTH_ZERO|UNABLE_TO_|CERT_SIGNATURE)/;
 
 /** Reads a role's secret. @throws SecretUnavailable */
 export async function openRoleLogin({ driver, reference, log, now = Date.now }: RoleLoginOptions): Promise<RoleLogin> {
-  const newest = await readJsonSecret(reference, ringLogin);
+  const newest = await readJsonSecret(reference, credentialsSchema);
   const state = { login: newest, authorities: newest.authorityPem, edition: 0 };
   /**
    * The credentials last used for each endpoint. The driver opens one connection per endpoint at a time, so a rejection
    * refers to these.
    */
-  const tried = new Map<string, RingLogin>();
-  const mayRead = createLogPace({ everyMs: READ_EVERY_MS, now });
-  const mayLog = createLogPace({ everyMs: LOG_EVERY_MS, now });
+  const tried = new Map<string, Credentials>();
+  const mayRead = createLogThrottle({ everyMs: READ_EVERY_MS, now });
+  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now });
   let reading: Promise<void> | undefined;
 
-  const readAgain = async (isLoginRefused: boolean) => {
-    const current = await readJsonSecret(reference, ringLogin);
+  const reload = async (isLoginRefused: boolean) => {
+    const current = await readJsonSecret(reference, credentialsSchema);
     if (current.authorityPem !== state.authorities) {
       Object.assign(state, { authorities: current.authorityPem, edition: state.edition + 1 });
       log.info('reloaded the Cassandra secret: the CA has changed');
     }
     if (!isLoginRefused) return;
-    const before = await readPreviousJsonSecret(reference, ringLogin);
+    const before = await readPreviousJsonSecret(reference, credentialsSchema);
     const other = [current, before].find((one) => one !== undefined && !isSameLogin(one, state.login));
     if (other === undefined) return;
     Object.assign(state, { login: other, edition: state.edition + 1 });
@@ -100,7 +100,7 @@ export async function openRoleLogin({ driver, reference, log, now = Date.now }: 
       // Ignore a late rejection of credentials that have already been replaced.
       if (isLoginRefused && tried.get(endpoint) !== state.login) return;
       if (reading !== undefined || !mayRead()) return;
-      reading = readAgain(isLoginRefused)
+      reading = reload(isLoginRefused)
         .catch((err: unknown) =>
           log.error({ err }, 'cannot reload the Cassandra secret: using the last known credentials'),
         )
@@ -115,6 +115,6 @@ export async function openRoleLogin({ driver, reference, log, now = Date.now }: 
   };
 }
 
-function isSameLogin(one: RingLogin, other: RingLogin): boolean {
+function isSameLogin(one: Credentials, other: Credentials): boolean {
   return one.username === other.username && one.password === other.password;
 }

@@ -11,7 +11,7 @@ export class SchemaDisagreement extends Error {
   override readonly name = 'SchemaDisagreement';
 }
 
-export interface AgreementParts {
+export interface AgreementOptions {
   /** Addresses of all Cassandra nodes. Each must be in the cluster and agree. */
   readonly nodes: readonly string[];
   /** Addresses of nodes to ignore, because a down node cannot update its schema. @default - none */
@@ -23,7 +23,7 @@ export interface AgreementParts {
 }
 
 /** A node that missed a schema change pulls it after one minute. */
-const WAIT_MS_MAX = 180_000;
+const TIMEOUT_MS = 180_000;
 const POLL_MS = 250;
 
 /**
@@ -33,7 +33,7 @@ const POLL_MS = 250;
  */
 export async function awaitAgreement(
   client: SchemaReader,
-  { nodes, away, now, sleep, waitMsMax = WAIT_MS_MAX }: AgreementParts,
+  { nodes, away, now, sleep, waitMsMax = TIMEOUT_MS }: AgreementOptions,
 ): Promise<void> {
   const until = now() + waitMsMax;
   for (;;) {
@@ -53,9 +53,9 @@ export async function schemaDisagreement(
   nodes: readonly string[],
   away: readonly string[] = [],
 ): Promise<string | undefined> {
-  const isThere = (address: string) => !away.includes(address);
-  const versions = [...(await schemaVersions(client))].filter(([address]) => isThere(address));
-  return whoDisagrees(new Map(versions), nodes.filter(isThere));
+  const isRequired = (address: string) => !away.includes(address);
+  const versions = [...(await schemaVersions(client))].filter(([address]) => isRequired(address));
+  return describeDisagreement(new Map(versions), nodes.filter(isRequired));
 }
 
 /** Reads the schema version of each node, keyed by address. */
@@ -65,7 +65,7 @@ async function schemaVersions(client: SchemaReader): Promise<ReadonlyMap<string,
   return new Map([...local, ...peers].map((row) => [String(row['address']), String(row['schema_version'])]));
 }
 
-function whoDisagrees(versions: ReadonlyMap<string, string>, nodes: readonly string[]): string | undefined {
+function describeDisagreement(versions: ReadonlyMap<string, string>, nodes: readonly string[]): string | undefined {
   const unknown = nodes.filter((address) => !versions.has(address));
   if (unknown.length > 0) return `the cluster does not include ${unknown.join(', ')}`;
   const groups = Map.groupBy(versions, ([, version]) => version);

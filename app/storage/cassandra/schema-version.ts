@@ -30,7 +30,7 @@ export interface SchemaReader {
 }
 
 /** Read limit, far above any realistic number of migrations. */
-const STEPS_MAX = 1000;
+const MIGRATIONS_MAX = 1000;
 
 /**
  * @throws SchemaRefused if a migration of this release is missing or an incompatible newer one has run. Client errors
@@ -40,7 +40,7 @@ export async function checkSchema(client: SchemaReader, migrations: readonly Mig
   const recorded = await recordedMigrations(client);
   if (recorded === undefined)
     throw new SchemaRefused({ what: 'the cluster has no schema', remedy: 'run picl-idp cluster init' });
-  refuseOtherHistory(recorded, migrations);
+  checkMigrationHistory(recorded, migrations);
   const done = new Set(recorded.filter(({ isRunning }) => !isRunning).map(({ number }) => number));
   const missing = migrations.filter(({ number }) => !done.has(number));
   if (missing.length > 0) {
@@ -52,11 +52,11 @@ export async function checkSchema(client: SchemaReader, migrations: readonly Mig
     });
   }
   const known = migrations.length;
-  const foreign = recorded.filter(({ number, compatibleWith }) => number > known && compatibleWith > known);
-  if (foreign.length === 0) return;
-  const needed = Math.max(...foreign.map(({ compatibleWith }) => compatibleWith));
+  const incompatible = recorded.filter(({ number, compatibleWith }) => number > known && compatibleWith > known);
+  if (incompatible.length === 0) return;
+  const needed = Math.max(...incompatible.map(({ compatibleWith }) => compatibleWith));
   throw new SchemaRefused({
-    what: `the Cassandra schema is ahead of this release: it has ${foreign.map(titleOf).join(', ')}, and this release has migrations up to ${known}`,
+    what: `the Cassandra schema is ahead of this release: it has ${incompatible.map(titleOf).join(', ')}, and this release has migrations up to ${known}`,
     remedy: `deploy a newer release that includes migration ${needed}`,
   });
 }
@@ -70,7 +70,7 @@ export async function recordedMigrations(client: SchemaReader): Promise<readonly
   );
   if (table === undefined) return undefined;
   const rows = await client.read(
-    `SELECT number, name, digest, compatible_with, state FROM picl_claims.schema_migrations LIMIT ${STEPS_MAX}`,
+    `SELECT number, name, digest, compatible_with, state FROM picl_claims.schema_migrations LIMIT ${MIGRATIONS_MAX}`,
     [],
   );
   return rows
@@ -85,19 +85,19 @@ export async function recordedMigrations(client: SchemaReader): Promise<readonly
 }
 
 /** @throws SchemaRefused if the recorded migrations differ from this release's or have gaps. */
-export function refuseOtherHistory(recorded: readonly RecordedMigration[], migrations: readonly Migration[]): void {
-  for (const [index, step] of recorded.entries()) {
-    if (step.number !== index + 1) {
+export function checkMigrationHistory(recorded: readonly RecordedMigration[], migrations: readonly Migration[]): void {
+  for (const [index, applied] of recorded.entries()) {
+    if (applied.number !== index + 1) {
       throw new SchemaRefused({
-        what: `the Cassandra schema has ${titleOf(step)} without migration ${index + 1}`,
+        what: `the Cassandra schema has ${titleOf(applied)} without migration ${index + 1}`,
         remedy: 'migrations must run in order; restore the previous contents of picl_claims.schema_migrations',
       });
     }
     const own = migrations[index];
     if (own === undefined) continue;
-    if (own.name !== step.name || digestOf(own) !== step.digest) {
+    if (own.name !== applied.name || digestOf(own) !== applied.digest) {
       throw new SchemaRefused({
-        what: `the Cassandra schema has ${titleOf(step)} with digest ${step.digest}; this release has ${titleOf(own)} with digest ${digestOf(own)}`,
+        what: `the Cassandra schema has ${titleOf(applied)} with digest ${applied.digest}; this release has ${titleOf(own)} with digest ${digestOf(own)}`,
         remedy: 'an applied migration must not change; deploy the release that contains it',
       });
     }

@@ -8,13 +8,13 @@ import { StoreUnavailable } from '../errors.ts';
 import type { DeviceRecord, SessionRecord } from '../records.ts';
 import { readRow } from './claims.ts';
 import { deviceWrittenAt, liveDeviceRecord, numberOf, sessionRecord, textOf } from './columns.ts';
-import type { Decision, DecisionOutcome } from './decision.ts';
-import { DEAD_SECONDS } from './lifetimes.ts';
+import type { Lwt, LwtOutcome } from './decision.ts';
+import { REVOCATION_SECONDS } from './lifetimes.ts';
 import { readsSeen } from './mapping.ts';
 import { isHeldBy } from './reader.ts';
 import type { NamedValues, Row } from './ring-client.ts';
 import { DEVICE_OF_SESSION, STATEMENTS } from './statements.ts';
-import { decide, requesterFor, type StoreContext } from './step.ts';
+import { requesterFor, runLwt, type StoreContext } from './step.ts';
 
 /**
  * A session is claimed just before its device is written. A claim this old that has no device was left by a crashed
@@ -22,7 +22,7 @@ import { decide, requesterFor, type StoreContext } from './step.ts';
  */
 const ABANDONED_MS = 10_000;
 /** Maximum attempts when concurrent writers win the race. */
-const DECISIONS_MAX = 5;
+const MAX_ATTEMPTS = 5;
 
 const seenDevice = readsSeen(DEVICE_OF_SESSION);
 
@@ -52,10 +52,10 @@ export async function findAttachedDevice(
   { client, confirmations }: StoreContext,
   { uid, id, sessionStoredId }: { uid: Hex; id: Hex; sessionStoredId?: Hex },
 ): Promise<AttachedDevice | undefined> {
-  const readHere = (cql: string, keys: NamedValues) => readRow(client, cql, keys);
+  const readLocal = (cql: string, keys: NamedValues) => readRow(client, cql, keys);
   const readEverywhere = async (cql: string, keys: NamedValues) =>
     (await confirmations.rows(cql, keys, requesterFor(uid)))[0];
-  for (const read of [readHere, readEverywhere]) {
+  for (const read of [readLocal, readEverywhere]) {
     const row = await read(STATEMENTS.readDevice, { uid, id });
     if (numberOf(row, 'dead_at') > 0) return undefined;
     const device = liveDeviceRecord(row);
@@ -88,7 +88,7 @@ export async function claimSession(
   const { session, deviceId } = claim;
   let row: Row | undefined;
   // Assume that the session is unclaimed, as most are. Otherwise the rejected LWT returns the current claim.
-  for (let decisions = 0; decisions < DECISIONS_MAX; decisions += 1) {
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
     const claimed = await changeAttachment(context, row, claim);
     if (claimed.outcome === 'done') return { outcome: 'claimed' };
     ({ row } = claimed);
@@ -96,11 +96,11 @@ export async function claimSession(
     const holder = textOf(row, 'device_id');
     if (holder === deviceId) return { outcome: 'claimed' };
     // If the claim is recent, its writer may still be about to create the device.
-    const isYoung = context.now() - numberOf(row, 'claimed_at') < ABANDONED_MS;
-    if (holder !== '' && (isYoung || (await hasDevice(context, session, holder))))
+    const isRecent = context.now() - numberOf(row, 'claimed_at') < ABANDONED_MS;
+    if (holder !== '' && (isRecent || (await hasDevice(context, session, holder))))
       return { outcome: 'held', deviceId: holder };
   }
-  throw new StoreUnavailable(`the session's device was modified concurrently ${DECISIONS_MAX} times: try again`);
+  throw new StoreUnavailable(`the session's device was modified concurrently ${MAX_ATTEMPTS} times: try again`);
 }
 
 /** Releases a session that a device has moved away from, if it still belongs to the device. */
@@ -114,7 +114,7 @@ export async function freeSession(context: StoreContext, claim: Claim): Promise<
 /** Marks the attachment as destroyed. @returns true for exactly one of several concurrent callers. */
 export async function endAttachment(context: StoreContext, claim: Claim & { deadAt: number }): Promise<boolean> {
   let row = await readRow(context.client, STATEMENTS.readAttachment, keyOf(claim.session));
-  for (let decisions = 0; decisions < DECISIONS_MAX; decisions += 1) {
+  for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt += 1) {
     if (numberOf(row, 'dead_at') > 0) return false;
     const ended = await changeAttachment(context, row, claim);
     if (ended.outcome === 'done') return true;
@@ -128,7 +128,7 @@ function changeAttachment(
   context: StoreContext,
   seen: Row | undefined,
   { session, deviceId, deadline, deadAt }: Claim & { deadAt?: number },
-): Promise<DecisionOutcome> {
+): Promise<LwtOutcome> {
   const claimedBy = context.newId();
   const isUnclaimed = seen === undefined || seen['claimed_by'] === null;
   const written = { uid: session.uid, device_id: deviceId, claimed_at: context.now(), claimed_by: claimedBy };
@@ -136,7 +136,7 @@ function changeAttachment(
     deadAt === undefined
       ? [STATEMENTS.claimSession, STATEMENTS.claimSessionFrom]
       : [STATEMENTS.endUnclaimed, STATEMENTS.endAttachment];
-  const decision: Decision = {
+  const lwt: Lwt = {
     scope: 'region',
     change: {
       cql: isUnclaimed ? unclaimed : from,
@@ -145,7 +145,7 @@ function changeAttachment(
         ...written,
         ...(deadAt === undefined ? {} : { dead_at: deadAt }),
         ...(isUnclaimed ? {} : seenDevice(seen)),
-        seconds: DEAD_SECONDS,
+        seconds: REVOCATION_SECONDS,
       },
     },
     readBack: { cql: STATEMENTS.readAttachment, values: keyOf(session) },
@@ -155,7 +155,7 @@ function changeAttachment(
       return by === textOf(seen, 'claimed_by') && numberOf(row, 'dead_at') === 0 ? 'as-seen' : 'moved';
     },
   };
-  return decide(context, decision, deadline);
+  return runLwt(context, lwt, deadline);
 }
 
 function keyOf({ storedId }: Pick<SessionRecord, 'storedId'>) {

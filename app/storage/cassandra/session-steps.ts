@@ -6,16 +6,16 @@ import { readRow } from './claims.ts';
 import { DEVICE, liveDeviceRecord, numberOf, sessionRecord, sessionValues, textOf } from './columns.ts';
 import { deleteMessages } from './device-command-steps.ts';
 import type { EventFeed } from './events.ts';
-import { DEAD_SECONDS, SESSION_SECONDS } from './lifetimes.ts';
+import { REVOCATION_SECONDS, SESSION_SECONDS } from './lifetimes.ts';
 import { namesOf } from './mapping.ts';
-import type { RingClient, Row } from './ring-client.ts';
+import type { CassandraClient, Row } from './ring-client.ts';
 import type { FoundSession } from './session-device.ts';
 import { STATEMENTS } from './statements.ts';
-import { deadlineOf, finishStep, retryUntilDone, type StoreContext } from './step.ts';
+import { afterPartialWrite, deadlineOf, retryUntilDone, type StoreContext } from './step.ts';
 
-type SessionSteps = Pick<AccountStore, 'createSession' | 'countSessions' | 'touchSession' | 'killSession'>;
+type SessionOperations = Pick<AccountStore, 'createSession' | 'countSessions' | 'touchSession' | 'killSession'>;
 
-export function createSessionSteps(context: StoreContext, feed: EventFeed): SessionSteps {
+export function createSessionOperations(context: StoreContext, feed: EventFeed): SessionOperations {
   const { client } = context;
   return {
     createSession: async (session, { normalizedEmail, events }) => {
@@ -23,7 +23,7 @@ export function createSessionSteps(context: StoreContext, feed: EventFeed): Sess
       const values = sessionValues({ ...session, normalizedEmail });
       await Promise.all([
         client.write(STATEMENTS.writeSession, { ...values, written_at: client.timestamp(), seconds: SESSION_SECONDS }),
-        list(client, session),
+        addToList(client, session),
       ]);
       if (events.length > 0) await retryUntilDone(context, feed.prepare(events), deadline);
     },
@@ -38,8 +38,8 @@ export function createSessionSteps(context: StoreContext, feed: EventFeed): Sess
       const writtenAt = client.timestamp(numberOf(row, 'used_written_at'));
       await Promise.all([
         client.write(STATEMENTS.writeSession, { ...values, written_at: writtenAt, seconds: SESSION_SECONDS }),
-        list(client, session),
-        session.deviceId === null ? undefined : keepDevice(client, session, row),
+        addToList(client, session),
+        session.deviceId === null ? undefined : renewDeviceTtl(client, session, row),
       ]);
     },
 
@@ -48,14 +48,14 @@ export function createSessionSteps(context: StoreContext, feed: EventFeed): Sess
       if (session !== undefined && session.deadAt !== null) return;
       await markSessionDead(client, storedId, deadAt);
       if (session === undefined) return;
-      await finishStep(killDeviceOf(client, session, deadAt));
-      await finishStep(removeFromList(client, session));
+      await afterPartialWrite(killDeviceOf(client, session, deadAt));
+      await afterPartialWrite(removeFromList(client, session));
     },
   };
 }
 
 /** Adds a session to its account's list. */
-function list(client: RingClient, { uid, createdAt, storedId }: SessionRecord): Promise<void> {
+function addToList(client: CassandraClient, { uid, createdAt, storedId }: SessionRecord): Promise<void> {
   const row = { uid, created_at: createdAt, stored_id: storedId, written: true };
   return client.write(STATEMENTS.writeAccountSession, {
     ...row,
@@ -66,7 +66,7 @@ function list(client: RingClient, { uid, createdAt, storedId }: SessionRecord): 
 
 /** Removes a revoked session from its account's list. */
 export function removeFromList(
-  client: RingClient,
+  client: CassandraClient,
   { uid, createdAt, storedId }: Pick<SessionRecord, 'uid' | 'createdAt' | 'storedId'>,
 ): Promise<void> {
   const key = { uid, created_at: createdAt, stored_id: storedId };
@@ -75,7 +75,7 @@ export function removeFromList(
 
 /** Destroys a session's device, unless the device has since moved to another session. */
 async function killDeviceOf(
-  client: RingClient,
+  client: CassandraClient,
   { storedId, uid, deviceId }: SessionRecord,
   deadAt: number,
 ): Promise<void> {
@@ -94,8 +94,8 @@ async function killDeviceOf(
  * Renews the TTL of a session's device and `device_id`. Each cell is rewritten with its original timestamp: on a tie
  * the later expiry wins, and newer writes are not overwritten.
  */
-async function keepDevice(
-  client: RingClient,
+async function renewDeviceTtl(
+  client: CassandraClient,
   { uid, storedId, deviceId }: SessionRecord,
   row: Row | undefined,
 ): Promise<void> {
@@ -116,7 +116,7 @@ async function keepDevice(
 
 /** Sets a session's `device_id`; an empty id detaches it. @returns the write timestamp, for use as `pointedAt`. */
 export async function setDeviceOfSession(
-  client: RingClient,
+  client: CassandraClient,
   { storedId, pointedAt }: Pick<FoundSession, 'storedId' | 'pointedAt'>,
   deviceId: string,
 ): Promise<number> {
@@ -126,18 +126,22 @@ export async function setDeviceOfSession(
   return writtenAt;
 }
 
-export function markSessionDead(client: RingClient, storedId: string, deadAt: number): Promise<void> {
-  const death = { stored_id: storedId, dead_at: deadAt };
-  return client.write(STATEMENTS.killSession, { ...death, written_at: client.timestamp(), seconds: DEAD_SECONDS });
+export function markSessionDead(client: CassandraClient, storedId: string, deadAt: number): Promise<void> {
+  const marker = { stored_id: storedId, dead_at: deadAt };
+  return client.write(STATEMENTS.killSession, {
+    ...marker,
+    written_at: client.timestamp(),
+    seconds: REVOCATION_SECONDS,
+  });
 }
 
 /** Also deletes the device's queued messages. */
 export async function markDeviceDead(
-  client: RingClient,
+  client: CassandraClient,
   { uid, id }: { uid: string; id: string },
   deadAt: number,
 ): Promise<void> {
-  const death = { uid, id, dead_at: deadAt };
-  await client.write(STATEMENTS.killDevice, { ...death, written_at: client.timestamp(), seconds: DEAD_SECONDS });
+  const marker = { uid, id, dead_at: deadAt };
+  await client.write(STATEMENTS.killDevice, { ...marker, written_at: client.timestamp(), seconds: REVOCATION_SECONDS });
   await deleteMessages(client, { uid, id });
 }

@@ -6,7 +6,7 @@
 import { StoreUnavailable } from '../errors.ts';
 import type { SchemaSession } from './migrate.ts';
 
-interface SignOfLife {
+interface Heartbeat {
   readonly owner: string;
   readonly at: number;
 }
@@ -15,9 +15,9 @@ interface SignOfLife {
  * Returns a function that reports whether the lock's owner has changed, and the time since its last heartbeat. To avoid
  * clock skew, that time is measured from when this process first saw the heartbeat.
  */
-export function watchSigns(
+export function watchHeartbeats(
   now: () => number,
-): (state: SignOfLife | undefined) => { readonly isNew: boolean; readonly silentMs: number } {
+): (state: Heartbeat | undefined) => { readonly isNew: boolean; readonly silentMs: number } {
   let seen: { readonly owner: string; readonly at: number; readonly since: number } | undefined;
   return (state) => {
     if (state === undefined) return { isNew: false, silentMs: 0 };
@@ -36,10 +36,7 @@ export interface Statement {
 }
 
 /** Runs an LWT. @returns false if its outcome is unknown. The caller must read the row afterwards in either case. */
-export async function isDecided(
-  session: Pick<SchemaSession, 'decide'>,
-  { cql, parameters }: Statement,
-): Promise<boolean> {
+export async function tryLwt(session: Pick<SchemaSession, 'decide'>, { cql, parameters }: Statement): Promise<boolean> {
   try {
     await session.decide(cql, parameters);
     return true;

@@ -21,9 +21,9 @@ import {
 import { emptied, inserted, listed, namesOf, set, unchanged, unwritten } from './mapping.ts';
 
 const READABLE = `${listed(ACCOUNT)}, state, ended_uid`;
-const SEALED_TOO = `${READABLE}, ${listed({ ...SEALED, ...SPELLING })}, verified_by, ended_by, previous_generation`;
+const WITH_SEALED = `${READABLE}, ${listed({ ...SEALED, ...SPELLING })}, verified_by, ended_by, previous_generation`;
 /** Every column. Read repair covers only the selected columns, and a deleted account must be repaired completely. */
-const WHOLE_ACCOUNT = `${SEALED_TOO}, ended_at`;
+const WHOLE_ACCOUNT = `${WITH_SEALED}, ended_at`;
 
 /** Deleting an account keeps its key, uid and generation, and clears the other columns. */
 const { normalizedEmail: _key, uid, generation, ...REST } = { ...ACCOUNT, ...SEALED };
@@ -36,7 +36,7 @@ const ENDED_ACCOUNT = `state = 'dead', ${set({ uid, generation })}, ${emptied({ 
   previous_generation = 0, ${ENDED}`;
 const IS_LIVE = `state = 'live' AND uid = :uid`;
 /** The same condition, for statements that write another uid. */
-const LIVED = `state = 'live' AND uid = :seen_uid`;
+const SEEN_IS_LIVE = `state = 'live' AND uid = :seen_uid`;
 
 const ENTRY = 'uid, normalized_email, TTL(normalized_email) AS seconds_left, WRITETIME(normalized_email) AS written_at';
 
@@ -63,7 +63,7 @@ const SESSION_ROWS_MAX = 2 * SESSIONS_MAX;
 export const STATEMENTS = {
   // picl_claims.accounts
   readAccount: `SELECT ${READABLE} FROM picl_claims.accounts WHERE normalized_email = :normalized_email`,
-  readSealedAccount: `SELECT ${SEALED_TOO} FROM picl_claims.accounts WHERE normalized_email = :normalized_email`,
+  readSealedAccount: `SELECT ${WITH_SEALED} FROM picl_claims.accounts WHERE normalized_email = :normalized_email`,
   readWholeAccount: `SELECT ${WHOLE_ACCOUNT} FROM picl_claims.accounts WHERE normalized_email = :normalized_email`,
   firstAccounts: `SELECT ${WHOLE_ACCOUNT} FROM picl_claims.accounts LIMIT :rows_max`,
   accountsAfter: `SELECT ${WHOLE_ACCOUNT} FROM picl_claims.accounts
@@ -73,7 +73,7 @@ export const STATEMENTS = {
   createAccountOverDead: `UPDATE picl_claims.accounts SET ${NEW_ACCOUNT} WHERE normalized_email = :normalized_email
     IF state = 'dead' AND uid = :seen_uid`,
   createAccountOverUnverified: `UPDATE picl_claims.accounts SET ${NEW_ACCOUNT}, ${ENDED}
-    WHERE normalized_email = :normalized_email IF ${LIVED} AND verified = false`,
+    WHERE normalized_email = :normalized_email IF ${SEEN_IS_LIVE} AND verified = false`,
   setPassword: `UPDATE picl_claims.accounts SET ${set(PASSWORD)}, previous_generation = :seen_generation
     WHERE normalized_email = :normalized_email IF ${IS_LIVE} AND generation = :seen_generation`,
   resealSecrets: `UPDATE picl_claims.accounts SET sealed_secrets = :sealed_secrets

@@ -7,11 +7,11 @@ import { StoreUnavailable } from '../errors.ts';
 import type { Requester } from '../ports.ts';
 import { textOf } from './columns.ts';
 import type { Confirmations } from './confirmation.ts';
-import { type Decision, type DecisionOutcome, decideOnce } from './decision.ts';
-import type { NamedValues, RingClient } from './ring-client.ts';
+import { executeLwt, type Lwt, type LwtOutcome } from './decision.ts';
+import type { CassandraClient, NamedValues } from './ring-client.ts';
 
 export interface StoreContext {
-  readonly client: RingClient;
+  readonly client: CassandraClient;
   readonly confirmations: Confirmations;
   /** The region of the counters and events. */
   readonly region: string;
@@ -25,14 +25,14 @@ export interface StoreContext {
 }
 
 /** Maximum random backoff between attempts, so that competing writers do not collide again. */
-const PAUSE_MS_MAX = 50;
+const MAX_BACKOFF_MS = 50;
 
 export function deadlineOf({ now, stepMsMax }: Pick<StoreContext, 'now' | 'stepMsMax'>): number {
   return now() + stepMsMax;
 }
 
-export function decide(context: StoreContext, decision: Decision, deadline: number): Promise<DecisionOutcome> {
-  return decideOnce(decision, { client: context.client, now: context.now, deadline });
+export function runLwt(context: StoreContext, lwt: Lwt, deadline: number): Promise<LwtOutcome> {
+  return executeLwt(lwt, { client: context.client, now: context.now, deadline });
 }
 
 /**
@@ -50,7 +50,7 @@ export async function retryUntilDone(
       return await follow();
     } catch (error) {
       if (!(error instanceof StoreUnavailable)) throw error;
-      if (now() >= deadline) throw inPart(error);
+      if (now() >= deadline) throw asOutcomeUnknown(error);
     }
     await pause();
   }
@@ -59,16 +59,16 @@ export async function retryUntilDone(
 /**
  * Awaits the remainder of an operation that has already written something, and marks any failure as `outcomeUnknown`.
  */
-export async function finishStep<Value>(rest: Promise<Value>): Promise<Value> {
+export async function afterPartialWrite<Value>(rest: Promise<Value>): Promise<Value> {
   try {
     return await rest;
   } catch (error) {
-    throw error instanceof StoreUnavailable ? inPart(error) : error;
+    throw error instanceof StoreUnavailable ? asOutcomeUnknown(error) : error;
   }
 }
 
 /** Classifies a row by the id of its last change: our change, the change that we read, or a change by another writer. */
-export function classifyByChange({ seenId, changeId }: Pick<Swap, 'seenId' | 'changeId'>): Decision['classify'] {
+export function classifyByChange({ seenId, changeId }: Pick<Swap, 'seenId' | 'changeId'>): Lwt['classify'] {
   return (row) => {
     const id = textOf(row, 'change_id');
     if (id === changeId) return 'mine';
@@ -78,7 +78,7 @@ export function classifyByChange({ seenId, changeId }: Pick<Swap, 'seenId' | 'ch
 
 /** A compare-and-swap of a whole row. */
 export interface Swap {
-  readonly scope: Decision['scope'];
+  readonly scope: Lwt['scope'];
   /** `create` and `change` write `change_id`, and `change` compares `seen_change_id`. */
   readonly statements: { readonly read: string; readonly create: string; readonly change: string };
   readonly keys: NamedValues;
@@ -95,7 +95,7 @@ export async function swapRow(
   deadline: number = deadlineOf(context),
 ): Promise<boolean> {
   const written = { ...values, ...keys, change_id: changeId };
-  const decision: Decision = {
+  const lwt: Lwt = {
     scope,
     change:
       seenId === ''
@@ -104,15 +104,15 @@ export async function swapRow(
     readBack: { cql: statements.read, values: keys },
     classify: classifyByChange({ seenId, changeId }),
   };
-  return (await decide(context, decision, deadline)).outcome === 'done';
+  return (await runLwt(context, lwt, deadline)).outcome === 'done';
 }
 
-function inPart(cause: StoreUnavailable): StoreUnavailable {
+function asOutcomeUnknown(cause: StoreUnavailable): StoreUnavailable {
   return cause.outcomeUnknown ? cause : new StoreUnavailable(cause.message, { cause, outcomeUnknown: true });
 }
 
 export function pause(): Promise<void> {
-  return sleep(Math.random() * PAUSE_MS_MAX);
+  return sleep(Math.random() * MAX_BACKOFF_MS);
 }
 
 /**

@@ -7,24 +7,24 @@ import { randomUUID } from 'node:crypto';
 import type { AssignmentStore } from '../assignment-ports.ts';
 import type { AccountStore } from '../ports.ts';
 import { createAccountLifecycle } from './account-lifecycle.ts';
-import { createAccountSteps } from './account-steps.ts';
-import { createAssignmentSteps } from './assignments/assignment-steps.ts';
-import { createDeviceCommandSteps } from './device-command-steps.ts';
-import { createDeviceSteps } from './device-steps.ts';
+import { createAccountOperations } from './account-steps.ts';
+import { createAssignmentOperations } from './assignments/assignment-steps.ts';
+import { createDeviceCommandOperations } from './device-command-steps.ts';
+import { createDeviceOperations } from './device-steps.ts';
 import { createEventFeed } from './events.ts';
 import { createFeedLease } from './feed-lease.ts';
 import { createJanitor } from './janitor.ts';
-import { createLimitSteps } from './limit-steps.ts';
-import { createMailSteps } from './mail-steps.ts';
+import { createLimitOperations } from './limit-steps.ts';
+import { createMailOperations } from './mail-steps.ts';
 import { createCassandraReader } from './reader.ts';
-import { createSessionSteps } from './session-steps.ts';
+import { createSessionOperations } from './session-steps.ts';
 import type { StoreContext } from './step.ts';
-import { createTokenSteps } from './token-steps.ts';
+import { createTokenOperations } from './token-steps.ts';
 
 /** An operation takes longer only if the cluster is partitioned or overloaded, and by then the caller has timed out. */
-const STEP_MS_MAX = 4000;
+const OPERATION_TIMEOUT_MS = 4000;
 
-type Chosen = 'newId' | 'stepMsMax';
+type OptionalKeys = 'newId' | 'stepMsMax';
 
 /**
  * Creates the store on a connected client. The schema must be compatible with this release. Closing the store closes
@@ -32,25 +32,25 @@ type Chosen = 'newId' | 'stepMsMax';
  */
 export function createCassandraStore({
   newId = randomUUID,
-  stepMsMax = STEP_MS_MAX,
+  stepMsMax = OPERATION_TIMEOUT_MS,
   ...options
-}: Omit<StoreContext, Chosen> & Partial<Pick<StoreContext, Chosen>>): AccountStore & AssignmentStore {
+}: Omit<StoreContext, OptionalKeys> & Partial<Pick<StoreContext, OptionalKeys>>): AccountStore & AssignmentStore {
   const context = { ...options, newId, stepMsMax };
   const feed = createEventFeed(context);
   const reader = createCassandraReader(context);
-  const assignments = createAssignmentSteps(context);
+  const assignments = createAssignmentOperations(context);
   const lifecycle = createAccountLifecycle(context, feed);
   return {
     ...assignments,
     ...reader,
-    ...createAccountSteps(context, feed),
+    ...createAccountOperations(context, feed),
     ...lifecycle,
-    ...createSessionSteps(context, feed),
-    ...createTokenSteps(context, reader),
-    ...createDeviceSteps({ ...context, reader }),
-    ...createDeviceCommandSteps(context),
-    ...createLimitSteps(context),
-    ...createMailSteps(context),
+    ...createSessionOperations(context, feed),
+    ...createTokenOperations(context, reader),
+    ...createDeviceOperations({ ...context, reader }),
+    ...createDeviceCommandOperations(context),
+    ...createLimitOperations(context),
+    ...createMailOperations(context),
     ...createFeedLease(context),
     eventsAfter: (cursor, limit) => feed.after(cursor, limit),
     prune: createJanitor(context.client, lifecycle),

@@ -5,24 +5,24 @@ import type { AccountReader, AccountStore } from '../ports.ts';
 import { isReplacedByNext, type OneTimeTokenKind, type OneTimeTokenRecord } from '../records.ts';
 import { readRow } from './claims.ts';
 import { membersOf, numberOf, oneTimeTokenValues, textOf } from './columns.ts';
-import type { ChangeState, Decision, Statement } from './decision.ts';
+import type { ChangeState, Lwt, Statement } from './decision.ts';
 import { oneTimeTokenSeconds } from './lifetimes.ts';
 import type { Row } from './ring-client.ts';
 import { STATEMENTS } from './statements.ts';
-import { deadlineOf, decide, finishStep, requesterFor, type StoreContext } from './step.ts';
+import { afterPartialWrite, deadlineOf, requesterFor, runLwt, type StoreContext } from './step.ts';
 
-type TokenSteps = Pick<AccountStore, 'createOneTimeToken' | 'takeOneTimeToken' | 'spendTry'>;
+type TokenOperations = Pick<AccountStore, 'createOneTimeToken' | 'takeOneTimeToken' | 'spendTry'>;
 type TokenReader = Pick<AccountReader, 'oneTimeTokenWithAccount'>;
 
 /** The only kind with a limited number of tries. */
-const TRIED = 'passwordForgotToken';
+const FORGOT_TOKEN = 'passwordForgotToken';
 
-export function createTokenSteps(context: StoreContext, reader: TokenReader): TokenSteps {
+export function createTokenOperations(context: StoreContext, reader: TokenReader): TokenOperations {
   const secondsOf = (kind: OneTimeTokenKind) => oneTimeTokenSeconds(kind, { idleMs: context.sessionIdleMs });
   return {
     createOneTimeToken: async (token, { normalizedEmail }) => {
       const seconds = secondsOf(token.kind);
-      if (isReplacedByNext(token.kind)) await pointAt(context, token, seconds);
+      if (isReplacedByNext(token.kind)) await markNewest(context, token, seconds);
       const { storedId, sealedHawkKey } = token;
       const classify = (row: Row | undefined): ChangeState => {
         if (row === undefined) return 'as-seen';
@@ -32,8 +32,10 @@ export function createTokenSteps(context: StoreContext, reader: TokenReader): To
         cql: STATEMENTS.createToken,
         values: { ...oneTimeTokenValues({ ...token, normalizedEmail }), seconds },
       };
-      const born = await finishStep(decide(context, decision(storedId, { change, classify }), deadlineOf(context)));
-      if (born.outcome === 'moved') throw new RangeError(`a ${token.kind} must have a unique id, got ${storedId}`);
+      const created = await afterPartialWrite(
+        runLwt(context, tokenLwt(storedId, { change, classify }), deadlineOf(context)),
+      );
+      if (created.outcome === 'moved') throw new RangeError(`a ${token.kind} must have a unique id, got ${storedId}`);
     },
 
     takeOneTimeToken: async (kind, storedId, { deadAt }) => {
@@ -46,18 +48,18 @@ export function createTokenSteps(context: StoreContext, reader: TokenReader): To
       };
       const values = { stored_id: storedId, kind, dead_at: deadAt, taken_by: takenBy, seconds: secondsOf(kind) };
       const change = { cql: STATEMENTS.takeToken, values };
-      const again = repeatedEnd(storedId, { seconds: secondsOf(kind), deadAt });
-      const taken = await decide(context, decision(storedId, { change, classify, again }), deadlineOf(context));
+      const again = rewriteDeadAt(storedId, { seconds: secondsOf(kind), deadAt });
+      const taken = await runLwt(context, tokenLwt(storedId, { change, classify, again }), deadlineOf(context));
       return taken.outcome === 'done';
     },
 
     spendTry: async (storedId) => {
-      let token = await findLiveToken(reader, TRIED, storedId);
+      let token = await findLiveToken(reader, FORGOT_TOKEN, storedId);
       const deadline = deadlineOf(context);
       // Each conflict means that a concurrent guess spent a try, so the loop is bounded.
       while (token !== undefined && token.triesLeft > 0) {
         const { triesLeft: seen } = token;
-        const spent = await decide(context, guess(context, token, secondsOf(TRIED)), deadline);
+        const spent = await runLwt(context, spendTryLwt(context, token, secondsOf(FORGOT_TOKEN)), deadline);
         if (spent.outcome === 'done') return { triesLeft: seen - 1 };
         const isAlive = spent.row !== undefined && spent.row['dead_at'] === null;
         token = isAlive ? { ...token, triesLeft: numberOf(spent.row, 'tries_left') } : undefined;
@@ -81,7 +83,7 @@ async function findLiveToken(
  * Points `newest_tokens` at a token. This is written before the token itself; otherwise two tokens could be valid at
  * once.
  */
-async function pointAt(
+async function markNewest(
   { client }: StoreContext,
   { uid, kind, storedId, createdAt }: OneTimeTokenRecord,
   seconds: number,
@@ -93,11 +95,11 @@ async function pointAt(
 }
 
 /** Builds the LWT that spends one try. */
-function guess({ newId }: StoreContext, { storedId, triesLeft: seen }: OneTimeTokenRecord, seconds: number): Decision {
+function spendTryLwt({ newId }: StoreContext, { storedId, triesLeft: seen }: OneTimeTokenRecord, seconds: number): Lwt {
   const spentBy = newId();
   const values = {
     stored_id: storedId,
-    kind: TRIED,
+    kind: FORGOT_TOKEN,
     tries_left: seen - 1,
     seen_tries_left: seen,
     spent_by: [spentBy],
@@ -106,17 +108,17 @@ function guess({ newId }: StoreContext, { storedId, triesLeft: seen }: OneTimeTo
   const classify = (row: Row | undefined): ChangeState => {
     // `spent_by` is a set, so that later guesses do not hide this one.
     if (membersOf(row, 'spent_by').includes(spentBy)) return 'mine';
-    const isAsSeen = row !== undefined && row['dead_at'] === null && numberOf(row, 'tries_left') === seen;
-    return isAsSeen ? 'as-seen' : 'moved';
+    const isUnchanged = row !== undefined && row['dead_at'] === null && numberOf(row, 'tries_left') === seen;
+    return isUnchanged ? 'as-seen' : 'moved';
   };
-  return decision(storedId, { change: { cql: STATEMENTS.spendTry, values }, classify });
+  return tokenLwt(storedId, { change: { cql: STATEMENTS.spendTry, values }, classify });
 }
 
 /** Rewrites a token's `dead_at`, so that it replicates to the other region. */
-function repeatedEnd(storedId: string, { seconds, deadAt }: { seconds: number; deadAt: number }): Statement {
+function rewriteDeadAt(storedId: string, { seconds, deadAt }: { seconds: number; deadAt: number }): Statement {
   return { cql: STATEMENTS.endTokenAgain, values: { stored_id: storedId, dead_at: deadAt, seconds } };
 }
 
-function decision(storedId: string, decided: Pick<Decision, 'change' | 'classify' | 'again'>): Decision {
-  return { scope: 'region', readBack: { cql: STATEMENTS.readToken, values: { stored_id: storedId } }, ...decided };
+function tokenLwt(storedId: string, lwt: Pick<Lwt, 'change' | 'classify' | 'again'>): Lwt {
+  return { scope: 'region', readBack: { cql: STATEMENTS.readToken, values: { stored_id: storedId } }, ...lwt };
 }

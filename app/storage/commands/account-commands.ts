@@ -4,16 +4,16 @@ import * as z from 'zod';
 import {
   deviceDescription,
   email,
-  ending,
   hawkProof,
   hexBytes,
   mailContext,
   newSession,
+  outcomeSchema,
   passwordInput,
-  passwordRefusals,
+  passwordRejections,
   requestContext,
   stretchedPassword,
-  TYPED,
+  TYPED_EMAIL_FIELDS,
   uid,
 } from './values.ts';
 
@@ -36,8 +36,8 @@ export const accountCommands = {
       request: requestContext,
     }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('created', { uid, verified: z.boolean(), session: newSession, deviceId: hexBytes(16).optional() }),
-      ending('email-taken', {}),
+      outcomeSchema('created', { uid, verified: z.boolean(), session: newSession, deviceId: hexBytes(16).optional() }),
+      outcomeSchema('email-taken', {}),
     ]),
   },
   /** Verifies the email address with the emailed code, and sends a notification to the user. */
@@ -50,60 +50,60 @@ export const accountCommands = {
     }),
     newer: ['proof'],
     outcome: z.discriminatedUnion('outcome', [
-      ending('verified', {}),
+      outcomeSchema('verified', {}),
       /** The account is contested, and `proof` is not from one of its sessions. */
-      ending('session-required', { email }),
-      ending('already-verified', {}),
-      ending('wrong-code', {}),
-      ending('unknown-account', {}),
+      outcomeSchema('session-required', { email }),
+      outcomeSchema('already-verified', {}),
+      outcomeSchema('wrong-code', {}),
+      outcomeSchema('unknown-account', {}),
     ]),
   },
   /** Resends the verification code. The outcome does not reveal whether an email was sent. */
   resendVerifyCode: {
     input: z.strictObject({ proof: hawkProof, mail: mailContext, request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('done', {}),
-      ending('mail-unavailable', {}),
-      ending('invalid-token', {}),
+      outcomeSchema('done', {}),
+      outcomeSchema('mail-unavailable', {}),
+      outcomeSchema('invalid-token', {}),
     ]),
   },
   destroyAccount: {
     input: z.strictObject({ ...passwordInput, request: requestContext }),
-    newer: TYPED,
+    newer: TYPED_EMAIL_FIELDS,
     outcome: z.discriminatedUnion('outcome', [
-      ending('destroyed', {}),
-      ending('contested', {}),
-      ending('locked', {}),
-      ...passwordRefusals,
+      outcomeSchema('destroyed', {}),
+      outcomeSchema('contested', {}),
+      outcomeSchema('locked', {}),
+      ...passwordRejections,
     ]),
   },
   /** Development only: locks an account as many wrong passwords would. */
   lockAccount: {
     input: z.strictObject({ ...passwordInput, request: requestContext }),
-    newer: TYPED,
+    newer: TYPED_EMAIL_FIELDS,
     outcome: z.discriminatedUnion('outcome', [
-      ending('locked', {}),
-      ...passwordRefusals,
-      ending('not-in-production', {}),
+      outcomeSchema('locked', {}),
+      ...passwordRejections,
+      outcomeSchema('not-in-production', {}),
     ]),
   },
   /** Emails the unlock code. */
   sendUnlockCode: {
     input: z.strictObject({ uid, mail: mailContext, request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('sent', {}),
-      ending('not-locked', {}),
-      ending('mail-unavailable', {}),
-      ending('unknown-account', {}),
+      outcomeSchema('sent', {}),
+      outcomeSchema('not-locked', {}),
+      outcomeSchema('mail-unavailable', {}),
+      outcomeSchema('unknown-account', {}),
     ]),
   },
   unlockAccount: {
     input: z.strictObject({ uid: z.string().max(32), code: hexBytes(16), request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('unlocked', {}),
-      ending('not-locked', {}),
-      ending('wrong-code', {}),
-      ending('unknown-account', {}),
+      outcomeSchema('unlocked', {}),
+      outcomeSchema('not-locked', {}),
+      outcomeSchema('wrong-code', {}),
+      outcomeSchema('unknown-account', {}),
     ]),
   },
 } as const;

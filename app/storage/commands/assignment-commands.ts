@@ -2,10 +2,10 @@
 
 import * as z from 'zod';
 import { REFUSALS } from '../../assignments/decide-user.ts';
-import { ending } from './values.ts';
+import { outcomeSchema } from './values.ts';
 
 /** An integer of up to 63 bits. It is sent as a string, because JSON parsers would round it. */
-export const wholeNumber = z.string().regex(/^\d{1,19}$/);
+export const integerString = z.string().regex(/^\d{1,19}$/);
 export const service = z.string().min(1).max(30);
 export const userEmail = z.string().min(3).max(255);
 /** Hex. */
@@ -19,24 +19,24 @@ export const assignmentCommands = {
     input: z.strictObject({
       service,
       email: userEmail,
-      generation: wholeNumber,
-      keysChangedAt: wholeNumber,
+      generation: integerString,
+      keysChangedAt: integerString,
       clientState,
       /** Whether to admit users who have no record in any region. */
       newUsers: z.boolean(),
     }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('settled', {
+      outcomeSchema('settled', {
         pattern: z.string(),
         uid: storageUid,
         node: nodeAddress,
-        generation: wholeNumber,
-        keysChangedAt: wholeNumber,
+        generation: integerString,
+        keysChangedAt: integerString,
         clientState,
       }),
-      ending('refused', { refusal: z.enum(REFUSALS) }),
-      ending('no-capacity', {}),
-      ending('unknown-service', {}),
+      outcomeSchema('refused', { refusal: z.enum(REFUSALS) }),
+      outcomeSchema('no-capacity', {}),
+      outcomeSchema('unknown-service', {}),
     ]),
   },
   /** Revokes a user's credentials after an account event. Duplicate and late calls are safe. */
@@ -46,6 +46,6 @@ export const assignmentCommands = {
       /** Revokes credentials below this generation. */
       z.strictObject({ kind: z.literal('password-set'), email: userEmail, generation: z.int().positive() }),
     ]),
-    outcome: z.discriminatedUnion('outcome', [ending('applied', {})]),
+    outcome: z.discriminatedUnion('outcome', [outcomeSchema('applied', {})]),
   },
 } as const;

@@ -1,7 +1,7 @@
 /** Commands for rate limits and bans. */
 
 import * as z from 'zod';
-import { email, ending } from './values.ts';
+import { email, outcomeSchema } from './values.ts';
 
 /** The client actions that rate limits distinguish. */
 const LIMITED_ACTIONS = [
@@ -30,9 +30,9 @@ export const limitCommands = {
       email: email.optional(),
     }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('allowed', {}),
+      outcomeSchema('allowed', {}),
       /** `scope` says what is blocked, so that the caller can cache the block until it expires. */
-      ending('blocked', {
+      outcomeSchema('blocked', {
         retryAfterSeconds: z.int().positive(),
         scope: z.enum(['address', 'email', 'address-and-email']),
       }),
@@ -41,6 +41,6 @@ export const limitCommands = {
   /** Bans an IP address or an email for 24 hours. */
   ban: {
     input: z.strictObject({ clientAddress: z.string().max(64).optional(), email: email.optional() }),
-    outcome: z.discriminatedUnion('outcome', [ending('banned', {})]),
+    outcome: z.discriminatedUnion('outcome', [outcomeSchema('banned', {})]),
   },
 } as const;

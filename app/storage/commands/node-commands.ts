@@ -1,18 +1,18 @@
 /** Operator commands for storage nodes, their users, and the purge queue. */
 
 import * as z from 'zod';
-import { clientState, nodeAddress, service, storageUid, userEmail, wholeNumber } from './assignment-commands.ts';
-import { ending } from './values.ts';
+import { clientState, integerString, nodeAddress, service, storageUid, userEmail } from './assignment-commands.ts';
+import { outcomeSchema } from './values.ts';
 
 /** Maximum users per call. Each needs a global LWT, and the caller waits for all of them. */
-export const UNASSIGNED_AT_ONCE_MAX = 50;
+export const UNASSIGN_BATCH_MAX = 50;
 
 const capacity = z.int().positive().max(1_000_000_000);
 const time = z.int().nonnegative();
 const cursor = z.string().max(64);
 
-const unknownNode = ending('unknown-node', {});
-const unknownUser = ending('unknown-user', {});
+const unknownNode = outcomeSchema('unknown-node', {});
+const unknownUser = outcomeSchema('unknown-user', {});
 
 /** A node's URL as it appears in the node's own settings: no trailing slash and no default port. */
 const newNodeAddress = nodeAddress.refine((address) => {
@@ -26,7 +26,7 @@ export const nodeCommands = {
   listNodes: {
     input: z.strictObject({ service }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('listed', {
+      outcomeSchema('listed', {
         nodes: z.array(
           z.strictObject({
             node: nodeAddress,
@@ -43,9 +43,9 @@ export const nodeCommands = {
   addNode: {
     input: z.strictObject({ service, node: newNodeAddress, capacity }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('added', {}),
-      ending('known-node', {}),
-      ending('unknown-service', {}),
+      outcomeSchema('added', {}),
+      outcomeSchema('known-node', {}),
+      outcomeSchema('unknown-service', {}),
     ]),
   },
   /** Updates only the given fields. */
@@ -57,16 +57,16 @@ export const nodeCommands = {
       closed: z.boolean().optional(),
       down: z.boolean().optional(),
     }),
-    outcome: z.discriminatedUnion('outcome', [ending('updated', {}), unknownNode]),
+    outcome: z.discriminatedUnion('outcome', [outcomeSchema('updated', {}), unknownNode]),
   },
   /** Closes a node and invalidates all its assignments at once. No more tokens are issued for it. */
   revokeNode: {
     input: z.strictObject({ service, node: nodeAddress }),
-    outcome: z.discriminatedUnion('outcome', [ending('revoked', { revokedAt: time }), unknownNode]),
+    outcome: z.discriminatedUnion('outcome', [outcomeSchema('revoked', { revokedAt: time }), unknownNode]),
   },
   removeNode: {
     input: z.strictObject({ service, node: nodeAddress }),
-    outcome: z.discriminatedUnion('outcome', [ending('removed', {}), unknownNode]),
+    outcome: z.discriminatedUnion('outcome', [outcomeSchema('removed', {}), unknownNode]),
   },
   /** Unassigns one page of users from a node. Repeat with `next` until it is absent. */
   unassignNode: {
@@ -74,24 +74,29 @@ export const nodeCommands = {
       service,
       node: nodeAddress,
       after: cursor.optional(),
-      usersMax: z.int().positive().max(UNASSIGNED_AT_ONCE_MAX),
+      usersMax: z.int().positive().max(UNASSIGN_BATCH_MAX),
     }),
-    outcome: z.discriminatedUnion('outcome', [ending('unassigned', { unassigned: time, next: cursor.optional() })]),
+    outcome: z.discriminatedUnion('outcome', [
+      outcomeSchema('unassigned', { unassigned: time, next: cursor.optional() }),
+    ]),
   },
   /** Maps an account's email to the address (`UID@HOST`) by which services know it. */
   findAccount: {
     input: z.strictObject({ email: userEmail }),
-    outcome: z.discriminatedUnion('outcome', [ending('found', { email: userEmail }), ending('unknown-account', {})]),
+    outcome: z.discriminatedUnion('outcome', [
+      outcomeSchema('found', { email: userEmail }),
+      outcomeSchema('unknown-account', {}),
+    ]),
   },
   showUser: {
     input: z.strictObject({ service, email: userEmail }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('known', {
+      outcomeSchema('known', {
         uid: storageUid,
         /** Undefined if the user has no node. The next sign-in assigns one. */
         node: nodeAddress.optional(),
-        generation: wholeNumber,
-        keysChangedAt: wholeNumber,
+        generation: integerString,
+        keysChangedAt: integerString,
         clientState,
         retired: z.boolean(),
       }),
@@ -102,30 +107,30 @@ export const nodeCommands = {
   pinUser: {
     input: z.strictObject({ service, email: userEmail, node: nodeAddress }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('pinned', { uid: storageUid }),
-      ending('retired-user', {}),
-      ending('unknown-service', {}),
+      outcomeSchema('pinned', { uid: storageUid }),
+      outcomeSchema('retired-user', {}),
+      outcomeSchema('unknown-service', {}),
       unknownNode,
     ]),
   },
   /** Removes a user's node assignment. The next sign-in creates a new one. */
   unassignUser: {
     input: z.strictObject({ service, email: userEmail }),
-    outcome: z.discriminatedUnion('outcome', [ending('unassigned', {}), unknownUser]),
+    outcome: z.discriminatedUnion('outcome', [outcomeSchema('unassigned', {}), unknownUser]),
   },
   /** Permanently revokes a user's credentials for all services. */
   retireUser: {
     input: z.strictObject({ email: userEmail }),
-    outcome: z.discriminatedUnion('outcome', [ending('retired', {}), unknownUser]),
+    outcome: z.discriminatedUnion('outcome', [outcomeSchema('retired', {}), unknownUser]),
   },
   /** Swaps a user's active Sync data set with one that was retained when the server moved. */
   switchUser: {
     input: z.strictObject({ service, email: userEmail, set: z.int().positive() }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('switched', { uid: storageUid }),
-      ending('no-kept-data', {}),
-      ending('older-keys', {}),
-      ending('retired-user', {}),
+      outcomeSchema('switched', { uid: storageUid }),
+      outcomeSchema('no-kept-data', {}),
+      outcomeSchema('older-keys', {}),
+      outcomeSchema('retired-user', {}),
       unknownUser,
     ]),
   },
@@ -137,15 +142,15 @@ export const nodeCommands = {
       rowsMax: z.int().positive().max(100),
     }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('listed', {
+      outcomeSchema('listed', {
         data: z.array(
           z.strictObject({
             email: userEmail,
             uid: storageUid,
             node: nodeAddress.optional(),
             isNodeDown: z.boolean(),
-            generation: wholeNumber,
-            keysChangedAt: wholeNumber,
+            generation: integerString,
+            keysChangedAt: integerString,
             clientState,
             cursor,
           }),
@@ -155,11 +160,11 @@ export const nodeCommands = {
   },
   forgetData: {
     input: z.strictObject({ service, uid: storageUid, cursor }),
-    outcome: z.discriminatedUnion('outcome', [ending('forgotten', {})]),
+    outcome: z.discriminatedUnion('outcome', [outcomeSchema('forgotten', {})]),
   },
   /** Recomputes the user count of one node, or of all nodes. */
   recountNodes: {
     input: z.strictObject({ service, node: nodeAddress.optional() }),
-    outcome: z.discriminatedUnion('outcome', [ending('recounted', {})]),
+    outcome: z.discriminatedUnion('outcome', [outcomeSchema('recounted', {})]),
   },
 } as const;

@@ -2,16 +2,16 @@
 
 import * as z from 'zod';
 import { codeGrant } from '../../oauth/authorization-code.ts';
-import { ending, hawkProof, hexBytes, requestContext, token, uid } from './values.ts';
+import { hawkProof, hexBytes, outcomeSchema, requestContext, token, uid } from './values.ts';
 
 export const oauthCommands = {
   /** Issues a single-use authorization code to one client, for the session's user. */
   createAuthorizationCode: {
     input: z.strictObject({ proof: hawkProof, grant: codeGrant, request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('created', { code: token }),
-      ending('unverified-account', {}),
-      ending('invalid-token', {}),
+      outcomeSchema('created', { code: token }),
+      outcomeSchema('unverified-account', {}),
+      outcomeSchema('invalid-token', {}),
     ]),
   },
   /** Redeems an authorization code. An attempt with a wrong client or verifier leaves the code usable. A second redemption revokes what the first one issued. */
@@ -30,10 +30,10 @@ export const oauthCommands = {
     }),
     newer: ['holdsSession', 'seed'],
     outcome: z.discriminatedUnion('outcome', [
-      ending('redeemed', { refreshToken: token.optional(), sessionToken: token.optional() }),
-      ending('wrong-client', {}),
-      ending('wrong-verifier', {}),
-      ending('unknown-code', {}),
+      outcomeSchema('redeemed', { refreshToken: token.optional(), sessionToken: token.optional() }),
+      outcomeSchema('wrong-client', {}),
+      outcomeSchema('wrong-verifier', {}),
+      outcomeSchema('unknown-code', {}),
     ]),
   },
   /** Issues a refresh token directly from a session, without an authorization code. */
@@ -45,28 +45,28 @@ export const oauthCommands = {
       request: requestContext,
     }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('created', { refreshToken: token }),
-      ending('unverified-account', {}),
-      ending('invalid-token', {}),
+      outcomeSchema('created', { refreshToken: token }),
+      outcomeSchema('unverified-account', {}),
+      outcomeSchema('invalid-token', {}),
     ]),
   },
   /** Revokes a refresh token and destroys its device. */
   destroyRefreshToken: {
     input: z.strictObject({ token, request: requestContext }),
-    outcome: z.discriminatedUnion('outcome', [ending('destroyed', {}), ending('unknown-token', {})]),
+    outcome: z.discriminatedUnion('outcome', [outcomeSchema('destroyed', {}), outcomeSchema('unknown-token', {})]),
   },
   /** Signs out the holder of a session or refresh token of the same account, by its stored id. */
   endSession: {
     input: z.strictObject({ proof: hawkProof, storedId: hexBytes(32), request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('ended', {}),
-      ending('unknown-session', {}),
-      ending('invalid-token', {}),
+      outcomeSchema('ended', {}),
+      outcomeSchema('unknown-session', {}),
+      outcomeSchema('invalid-token', {}),
     ]),
   },
   /** Revokes every session and refresh token of the account, except those of the client that signed the request. */
   endOtherSessions: {
     input: z.strictObject({ proof: hawkProof, request: requestContext }),
-    outcome: z.discriminatedUnion('outcome', [ending('ended', {}), ending('invalid-token', {})]),
+    outcome: z.discriminatedUnion('outcome', [outcomeSchema('ended', {}), outcomeSchema('invalid-token', {})]),
   },
 } as const;

@@ -3,34 +3,34 @@
 import * as z from 'zod';
 import {
   email,
-  ending,
   hawkProof,
   hexBytes,
   mailContext,
   newSession,
+  outcomeSchema,
   passwordInput,
-  passwordRefusals,
+  passwordRejections,
   requestContext,
   stretchedPassword,
-  TYPED,
+  TYPED_EMAIL_FIELDS,
   token,
   typedEmail,
   uid,
 } from './values.ts';
 
 /** The outcome of setting a password. Includes a new session if the client requested one. */
-const passwordSet = ending('password-set', { uid, verified: z.boolean(), session: newSession.optional() });
+const passwordSet = outcomeSchema('password-set', { uid, verified: z.boolean(), session: newSession.optional() });
 
 const forgotToken = { passwordForgotToken: token, ttlSeconds: z.int().nonnegative(), tries: z.int().nonnegative() };
 
 export const passwordCommands = {
   startPasswordChange: {
     input: z.strictObject({ ...passwordInput, request: requestContext }),
-    newer: TYPED,
+    newer: TYPED_EMAIL_FIELDS,
     outcome: z.discriminatedUnion('outcome', [
-      ending('started', { keyFetchToken: token, passwordChangeToken: token, verified: z.boolean() }),
-      ending('locked', {}),
-      ...passwordRefusals,
+      outcomeSchema('started', { keyFetchToken: token, passwordChangeToken: token, verified: z.boolean() }),
+      outcomeSchema('locked', {}),
+      ...passwordRejections,
     ]),
   },
   /** Sets a new password and keeps kB. Revokes all of the account's tokens, and notifies the user by email. */
@@ -46,24 +46,24 @@ export const passwordCommands = {
       typedEmail,
       request: requestContext,
     }),
-    newer: [...TYPED, 'sessionTokenId'],
-    outcome: z.discriminatedUnion('outcome', [passwordSet, ending('invalid-token', {})]),
+    newer: [...TYPED_EMAIL_FIELDS, 'sessionTokenId'],
+    outcome: z.discriminatedUnion('outcome', [passwordSet, outcomeSchema('invalid-token', {})]),
   },
   sendForgotCode: {
     input: z.strictObject({ email, mail: mailContext, request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('sent', forgotToken),
-      ending('mail-unavailable', {}),
-      ending('unknown-account', {}),
+      outcomeSchema('sent', forgotToken),
+      outcomeSchema('mail-unavailable', {}),
+      outcomeSchema('unknown-account', {}),
     ]),
   },
   /** Resends the token's existing code. */
   resendForgotCode: {
     input: z.strictObject({ proof: hawkProof, mail: mailContext, request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('sent', forgotToken),
-      ending('mail-unavailable', {}),
-      ending('invalid-token', {}),
+      outcomeSchema('sent', forgotToken),
+      outcomeSchema('mail-unavailable', {}),
+      outcomeSchema('invalid-token', {}),
     ]),
   },
   /** Exchanges the emailed code for an account reset token. Also verifies the email address and unlocks the account. */
@@ -76,9 +76,9 @@ export const passwordCommands = {
       request: requestContext,
     }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('verified', { accountResetToken: token }),
-      ending('wrong-code', { tries: z.int().nonnegative(), ttlSeconds: z.int().nonnegative() }),
-      ending('invalid-token', {}),
+      outcomeSchema('verified', { accountResetToken: token }),
+      outcomeSchema('wrong-code', { tries: z.int().nonnegative(), ttlSeconds: z.int().nonnegative() }),
+      outcomeSchema('invalid-token', {}),
     ]),
   },
   /** Sets a new password and a new kB, and revokes all of the account's tokens. */
@@ -91,16 +91,16 @@ export const passwordCommands = {
       typedEmail,
       request: requestContext,
     }),
-    newer: TYPED,
-    outcome: z.discriminatedUnion('outcome', [passwordSet, ending('invalid-token', {})]),
+    newer: TYPED_EMAIL_FIELDS,
+    outcome: z.discriminatedUnion('outcome', [passwordSet, outcomeSchema('invalid-token', {})]),
   },
   /** Returns the key bundle once. The token of an unverified account stays valid. */
   fetchKeys: {
     input: z.strictObject({ proof: hawkProof, request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('keys', { bundle: hexBytes(96) }),
-      ending('unverified-account', {}),
-      ending('invalid-token', {}),
+      outcomeSchema('keys', { bundle: hexBytes(96) }),
+      outcomeSchema('unverified-account', {}),
+      outcomeSchema('invalid-token', {}),
     ]),
   },
 } as const;

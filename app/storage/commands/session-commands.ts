@@ -4,14 +4,14 @@ import * as z from 'zod';
 import { DEVICE_COMMANDS_MAX } from '../ports.ts';
 import {
   deviceDescription,
-  ending,
   hawkProof,
   hexBytes,
   newSession,
+  outcomeSchema,
   passwordInput,
-  passwordRefusals,
+  passwordRejections,
   requestContext,
-  TYPED,
+  TYPED_EMAIL_FIELDS,
 } from './values.ts';
 
 /** Maximum payload size. It fits a close-tabs command with 1,000 URLs, after encryption has added a third. */
@@ -28,11 +28,11 @@ export const sessionCommands = {
       device: deviceDescription.optional(),
       request: requestContext,
     }),
-    newer: TYPED,
+    newer: TYPED_EMAIL_FIELDS,
     outcome: z.discriminatedUnion('outcome', [
-      ending('session', { verified: z.boolean(), session: newSession }),
-      ending('locked', {}),
-      ...passwordRefusals,
+      outcomeSchema('session', { verified: z.boolean(), session: newSession }),
+      outcomeSchema('locked', {}),
+      ...passwordRejections,
     ]),
   },
   /**
@@ -46,23 +46,23 @@ export const sessionCommands = {
       request: requestContext,
     }),
     newer: ['isForSync'],
-    outcome: z.discriminatedUnion('outcome', [ending('touched', {}), ending('invalid-token', {})]),
+    outcome: z.discriminatedUnion('outcome', [outcomeSchema('touched', {}), outcomeSchema('invalid-token', {})]),
   },
   /** Revokes the session that signed the request, or the same account's session with `otherTokenId`. */
   destroySession: {
     input: z.strictObject({ proof: hawkProof, otherTokenId: hexBytes(32).optional(), request: requestContext }),
-    outcome: z.discriminatedUnion('outcome', [ending('destroyed', {}), ending('invalid-token', {})]),
+    outcome: z.discriminatedUnion('outcome', [outcomeSchema('destroyed', {}), outcomeSchema('invalid-token', {})]),
   },
   /** Registers a device on the session that signed the request, or updates one when `id` is given. */
   putDevice: {
     input: z.strictObject({ proof: hawkProof, device: deviceDescription, request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('registered', { id: hexBytes(16), createdAt: z.int().nonnegative() }),
-      ending('updated', { id: hexBytes(16) }),
-      ending('unknown-device', {}),
-      ending('session-has-device', { deviceId: hexBytes(16) }),
-      ending('too-many-devices', {}),
-      ending('invalid-token', {}),
+      outcomeSchema('registered', { id: hexBytes(16), createdAt: z.int().nonnegative() }),
+      outcomeSchema('updated', { id: hexBytes(16) }),
+      outcomeSchema('unknown-device', {}),
+      outcomeSchema('session-has-device', { deviceId: hexBytes(16) }),
+      outcomeSchema('too-many-devices', {}),
+      outcomeSchema('invalid-token', {}),
     ]),
   },
   /** Queues a message for another device of the account. */
@@ -76,10 +76,10 @@ export const sessionCommands = {
       request: requestContext,
     }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('sent', { index: z.int().positive(), sender: hexBytes(16).nullable() }),
-      ending('queue-full', {}),
-      ending('unknown-device', {}),
-      ending('invalid-token', {}),
+      outcomeSchema('sent', { index: z.int().positive(), sender: hexBytes(16).nullable() }),
+      outcomeSchema('queue-full', {}),
+      outcomeSchema('unknown-device', {}),
+      outcomeSchema('invalid-token', {}),
     ]),
   },
   /** Returns the device's messages starting at index `from`, plus earlier ones that were never delivered. */
@@ -91,7 +91,7 @@ export const sessionCommands = {
       request: requestContext,
     }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('taken', {
+      outcomeSchema('taken', {
         commands: z.array(
           z.strictObject({
             index: z.int().positive(),
@@ -102,15 +102,15 @@ export const sessionCommands = {
         ),
         areAll: z.boolean(),
       }),
-      ending('invalid-token', {}),
+      outcomeSchema('invalid-token', {}),
     ]),
   },
   destroyDevice: {
     input: z.strictObject({ proof: hawkProof, id: hexBytes(16), request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('destroyed', {}),
-      ending('unknown-device', {}),
-      ending('invalid-token', {}),
+      outcomeSchema('destroyed', {}),
+      outcomeSchema('unknown-device', {}),
+      outcomeSchema('invalid-token', {}),
     ]),
   },
 } as const;

@@ -2,10 +2,17 @@
 
 import * as z from 'zod';
 import { userKeyed } from '../../platform/user-keyed.ts';
-import { ending, hawkProof, passwordInput, passwordRefusals, requestContext, TYPED } from './values.ts';
+import {
+  hawkProof,
+  outcomeSchema,
+  passwordInput,
+  passwordRejections,
+  requestContext,
+  TYPED_EMAIL_FIELDS,
+} from './values.ts';
 
 /** Some or all of the data is on an external storage node. */
-const elsewhere = ending('elsewhere', {});
+const elsewhere = outcomeSchema('elsewhere', {});
 
 export const syncDataCommands = {
   /**
@@ -15,20 +22,20 @@ export const syncDataCommands = {
   measureSyncData: {
     input: z.strictObject({ proof: hawkProof, request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [
-      ending('measured', { collections: userKeyed(z.string(), z.int().nonnegative()).describe('bytes') }),
+      outcomeSchema('measured', { collections: userKeyed(z.string(), z.int().nonnegative()).describe('bytes') }),
       elsewhere,
-      ending('invalid-token', {}),
+      outcomeSchema('invalid-token', {}),
     ]),
   },
   /** Deletes all of the account's Sync data. Signed-in devices upload their copies again. */
   deleteSyncData: {
     input: z.strictObject({ ...passwordInput, request: requestContext }),
-    newer: TYPED,
+    newer: TYPED_EMAIL_FIELDS,
     outcome: z.discriminatedUnion('outcome', [
-      ending('deleted', {}),
+      outcomeSchema('deleted', {}),
       elsewhere,
-      ending('locked', {}),
-      ...passwordRefusals,
+      outcomeSchema('locked', {}),
+      ...passwordRejections,
     ]),
   },
 } as const;

@@ -17,7 +17,7 @@ export const email = z.string().min(3).max(255);
 /** The email address as the user typed it. The client derived authPW from this spelling. */
 export const typedEmail = email.optional();
 /** Input fields that older dbwriters reject. The remote writer retries without them. */
-export const TYPED = ['typedEmail'] as const;
+export const TYPED_EMAIL_FIELDS = ['typedEmail'] as const;
 /** Whole seconds since the epoch. */
 const seconds = z.int().nonnegative();
 
@@ -84,23 +84,28 @@ export const newSession = z.strictObject({
 });
 
 /** Builds the schema of one command outcome. */
-export const ending = <Name extends string, Shape extends z.core.$ZodLooseShape>(name: Name, shape: Shape) =>
+export const outcomeSchema = <Name extends string, Shape extends z.core.$ZodLooseShape>(name: Name, shape: Shape) =>
   z.strictObject({ outcome: z.literal(name), ...shape });
 
 /** The password was not checked, because this IP address has made too many failed attempts on the account. */
-const tooManyGuesses = ending('too-many-guesses', { retryAfterSeconds: z.int().positive() });
+const tooManyGuesses = outcomeSchema('too-many-guesses', { retryAfterSeconds: z.int().positive() });
 
 /**
  * The password was hashed with an outdated salt or verifier version. Hash it again with these values; the account need
  * not be reread.
  */
-const passwordMoved = ending('password-moved', { authSalt: hexBytes(32), verifierVersion });
+const passwordMoved = outcomeSchema('password-moved', { authSalt: hexBytes(32), verifierVersion });
 
 /**
  * The password is wrong, or was derived from another spelling of the email. `spelling` is the one to try next, or null.
  * It is returned only if the input had `typedEmail`, because older webheads do not know the field.
  */
-const wrongPassword = ending('wrong-password', { spelling: email.nullable().optional() });
+const wrongPassword = outcomeSchema('wrong-password', { spelling: email.nullable().optional() });
 
 /** The outcomes of a failed password check. */
-export const passwordRefusals = [wrongPassword, passwordMoved, tooManyGuesses, ending('unknown-account', {})] as const;
+export const passwordRejections = [
+  wrongPassword,
+  passwordMoved,
+  tooManyGuesses,
+  outcomeSchema('unknown-account', {}),
+] as const;

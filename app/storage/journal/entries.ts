@@ -19,7 +19,7 @@ const journalEntry = z.discriminatedUnion('kind', [
 export type JournalEntry = Readonly<z.infer<typeof journalEntry>>;
 
 /** An append-only log of lines. */
-export interface Lines {
+export interface LineLog {
   /** Resolves once the lines are durable. */
   append(lines: readonly string[]): Promise<void>;
   /** @param since epoch ms. Lines stored earlier may be omitted. */

@@ -2,9 +2,9 @@
 
 import { existsSync } from 'node:fs';
 import { appendFile, open } from 'node:fs/promises';
-import type { Lines } from './entries.ts';
+import type { LineLog } from './entries.ts';
 
-export function fileLines(path: string): Lines {
+export function fileLines(path: string): LineLog {
   return {
     // Start with a newline, in case the previous writer crashed mid-line.
     append: (lines) => appendFile(path, `\n${lines.join('\n')}`, { flush: true, mode: 0o600 }),

@@ -16,8 +16,8 @@ export const JOURNAL_READER = 'journal';
 const FILE = 'file:';
 
 /** @param location `file:PATH`, or the ARN of a CloudWatch log group. */
-export function openJournal(place: string): Journal {
-  const lines = place.startsWith(FILE) ? fileLines(place.slice(FILE.length)) : logGroupLines(place);
+export function openJournal(location: string): Journal {
+  const lines = location.startsWith(FILE) ? fileLines(location.slice(FILE.length)) : logGroupLines(location);
   return {
     append: async (entries) => {
       if (entries.length > 0) await lines.append(entries.map((entry) => JSON.stringify(entry)));

@@ -3,15 +3,15 @@
  * its events.
  */
 
-import type { Lines } from './entries.ts';
+import type { LineLog } from './entries.ts';
 
 /** The only log stream that the dbwriter's IAM role may write to. */
 const STREAM = 'entries';
 /** Must be shorter than the feed lease. */
-const WRITE_MS_MAX = 10_000;
-const PAGE_MS_MAX = 120_000;
+const WRITE_TIMEOUT_MS = 10_000;
+const PAGE_TIMEOUT_MS = 120_000;
 
-export function logGroupLines(arn: string): Lines {
+export function logGroupLines(arn: string): LineLog {
   const [, , , region = '', , , logGroupName] = arn.split(':');
   const stream = { logGroupName, logStreamName: STREAM };
   let connected: ReturnType<typeof connect> | undefined;
@@ -21,10 +21,10 @@ export function logGroupLines(arn: string): Lines {
       const { sdk, client } = await connected;
       // Use the current time instead of the event's, because CloudWatch rejects timestamps older than two weeks.
       const logEvents = lines.map((message) => ({ message, timestamp: Date.now() }));
-      const put = () => client.send(new sdk.PutLogEventsCommand({ ...stream, logEvents }), bounded());
+      const put = () => client.send(new sdk.PutLogEventsCommand({ ...stream, logEvents }), timeoutOptions());
       const { rejectedLogEventsInfo: rejected = {} } = await put().catch(async (error: unknown) => {
         if (!(error instanceof sdk.ResourceNotFoundException)) throw error;
-        await client.send(new sdk.CreateLogStreamCommand(stream), bounded());
+        await client.send(new sdk.CreateLogStreamCommand(stream), timeoutOptions());
         return put();
       });
       if (Object.keys(rejected).length > 0)
@@ -37,7 +37,7 @@ export function logGroupLines(arn: string): Lines {
       do {
         const page = await client.send(
           new sdk.FilterLogEventsCommand({ logGroupName, startTime, nextToken }),
-          bounded(PAGE_MS_MAX),
+          timeoutOptions(PAGE_TIMEOUT_MS),
         );
         yield* (page.events ?? []).map(({ message = '' }) => message);
         ({ nextToken } = page);
@@ -51,6 +51,6 @@ async function connect(region: string) {
   return { sdk, client: new sdk.CloudWatchLogsClient({ region }) };
 }
 
-function bounded(msMax = WRITE_MS_MAX) {
-  return { abortSignal: AbortSignal.timeout(msMax) };
+function timeoutOptions(timeoutMs = WRITE_TIMEOUT_MS) {
+  return { abortSignal: AbortSignal.timeout(timeoutMs) };
 }

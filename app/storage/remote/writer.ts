@@ -1,6 +1,6 @@
 /** The dbwriter client, with which other services send commands and receive their outcomes. */
 
-import { NeighbourUnavailable, type ServiceAnswer, type ServiceCaller } from '../../platform/service-call/caller.ts';
+import { NeighbourUnavailable, type ServiceCaller, type ServiceResponse } from '../../platform/service-call/caller.ts';
 import type { CommandTable, WriterOf } from '../commands/table.ts';
 import { StoreUnavailable } from '../errors.ts';
 import { isIdempotent } from './idempotent.ts';
@@ -19,10 +19,11 @@ export function createRemoteWriter<const Table extends CommandTable>(
       throw new StoreUnavailable(`no dbwriter responded to ${name}`, { cause, outcomeUnknown: true });
     });
   const send = async (name: string, input: object) => {
-    const answer = await call(name, input);
+    const response = await call(name, input);
     const { newer = [] } = table[name] ?? {};
-    if (!isOfOlderRelease(answer) || !newer.some((member) => member in input)) return outcomeOf(table, name, answer);
-    const known = Object.entries(input).filter(([member]) => !newer.includes(member));
+    if (!isUnknownFieldError(response) || !newer.some((field) => field in input))
+      return outcomeOf(table, name, response);
+    const known = Object.entries(input).filter(([field]) => !newer.includes(field));
     return outcomeOf(table, name, await call(name, Object.fromEntries(known)));
   };
   return Object.fromEntries(
@@ -31,11 +32,11 @@ export function createRemoteWriter<const Table extends CommandTable>(
 }
 
 /** Whether the dbwriter rejected the input because of an unknown field, in which case it did not run the command. */
-function isOfOlderRelease({ statusCode, body }: ServiceAnswer): boolean {
+function isUnknownFieldError({ statusCode, body }: ServiceResponse): boolean {
   return statusCode === 400 && JSON.stringify(body).includes('body: unrecognized_keys');
 }
 
-function outcomeOf(table: CommandTable, name: string, { statusCode, body }: ServiceAnswer): unknown {
+function outcomeOf(table: CommandTable, name: string, { statusCode, body }: ServiceResponse): unknown {
   const parsed = statusCode === 200 ? table[name]?.outcome.safeParse(body) : undefined;
   if (parsed?.success === true) return parsed.data;
   throw new StoreUnavailable(`a dbwriter rejected ${name} with ${statusCode}`, { outcomeUnknown: statusCode === 200 });

@@ -7,9 +7,9 @@ import { appendEvents } from './events.ts';
 import { accountRecord } from './reader.ts';
 import type { AccountRow, Database, Tables } from './schema.ts';
 import type { SqlStoreContext } from './store.ts';
-import { storeStep, transactionsOf } from './unavailable.ts';
+import { createTransactionRunner, withStoreErrors } from './unavailable.ts';
 
-type AccountSteps = Pick<
+type AccountOperations = Pick<
   AccountStore,
   | 'sealedAccountByUid'
   | 'sealedAccountByEmail'
@@ -25,18 +25,18 @@ type AccountSteps = Pick<
   | 'deleteAccount'
 >;
 
-export function createAccountSteps(context: SqlStoreContext): AccountSteps {
+export function createAccountOperations(context: SqlStoreContext): AccountOperations {
   const { database } = context.connection;
-  const inTransaction = transactionsOf(database);
+  const inTransaction = createTransactionRunner(database);
 
   return {
-    sealedAccountByUid: (uid) => storeStep(() => findSealedAccount(database, 'uid', uid)),
-    sealedAccountByEmail: (email) => storeStep(() => findSealedAccount(database, 'normalizedEmail', email)),
+    sealedAccountByUid: (uid) => withStoreErrors(() => findSealedAccount(database, 'uid', uid)),
+    sealedAccountByEmail: (email) => withStoreErrors(() => findSealedAccount(database, 'normalizedEmail', email)),
     // A SQL store has one region, so every read is authoritative.
-    confirmedAccount: ({ uid }) => storeStep(() => findSealedAccount(database, 'uid', uid)),
+    confirmedAccount: ({ uid }) => withStoreErrors(() => findSealedAccount(database, 'uid', uid)),
 
     createAccount: (account, options) =>
-      storeStep(async () => {
+      withStoreErrors(async () => {
         try {
           return await database
             .transaction()
@@ -60,13 +60,13 @@ export function createAccountSteps(context: SqlStoreContext): AccountSteps {
           const account = await findSealedAccount(transaction, 'uid', uid);
           return account === undefined ? 'unknown-account' : 'generation-moved';
         }
-        await killTokens(transaction, { uid, deadAt: password.generation });
+        await revokeTokens(transaction, { uid, deadAt: password.generation });
         await appendEvents(transaction, context, events);
         return 'set';
       }),
 
     resealSecrets: ({ uid }, { seen, sealedSecrets }) =>
-      storeStep(async () => {
+      withStoreErrors(async () => {
         await database
           .updateTable('accounts')
           .set({ sealedSecrets })
@@ -76,7 +76,7 @@ export function createAccountSteps(context: SqlStoreContext): AccountSteps {
       }),
 
     rememberSpelling: ({ uid }, { generation, spelling }) =>
-      storeStep(async () => {
+      withStoreErrors(async () => {
         await database
           .updateTable('accounts')
           .set({ spelling, spellingGeneration: generation })
@@ -118,10 +118,10 @@ export function createAccountSteps(context: SqlStoreContext): AccountSteps {
         return account === undefined ? 'unknown-account' : 'already-locked';
       }),
 
-    unlockAccount: ({ uid }) => storeStep(() => unlockAccount(database, uid)),
+    unlockAccount: ({ uid }) => withStoreErrors(() => unlockAccount(database, uid)),
 
     backfillLocale: ({ uid }, locale) =>
-      storeStep(async () => {
+      withStoreErrors(async () => {
         await database
           .updateTable('accounts')
           .set({ locale })
@@ -133,7 +133,7 @@ export function createAccountSteps(context: SqlStoreContext): AccountSteps {
 
     deleteAccount: ({ uid }, { deadAt, onlyUnverified, events }) =>
       inTransaction(async (transaction) => {
-        if (await killAccount(transaction, { uid, deadAt, onlyUnverified })) {
+        if (await softDeleteAccount(transaction, { uid, deadAt, onlyUnverified })) {
           await appendEvents(transaction, context, events);
           return 'deleted';
         }
@@ -162,7 +162,8 @@ async function claimEmail(
 ): Promise<'created'> {
   if (replacesUid !== undefined) {
     const deletion = { uid: replacesUid, deadAt: account.createdAt, onlyUnverified: true };
-    if (!(await killAccount(transaction, deletion))) throw new EmailTaken('there is no unverified account to replace');
+    if (!(await softDeleteAccount(transaction, deletion)))
+      throw new EmailTaken('there is no unverified account to replace');
   }
   try {
     await transaction.insertInto('accounts').values(accountRow(account)).execute();
@@ -208,7 +209,7 @@ export function accountRow(account: SealedAccountRecord): AccountRow {
 }
 
 /** Erases an account's data and frees its email. The row is retained with `deadAt` until it is pruned. */
-export async function killAccount(
+export async function softDeleteAccount(
   transaction: Transaction<Tables>,
   { uid, deadAt, onlyUnverified }: { uid: string; deadAt: number; onlyUnverified: boolean },
 ): Promise<boolean> {
@@ -231,12 +232,12 @@ export async function killAccount(
     .where('deadAt', 'is', null);
   const { numUpdatedRows } = await (onlyUnverified ? update.where('verified', '=', 0) : update).executeTakeFirst();
   if (numUpdatedRows === 0n) return false;
-  await killTokens(transaction, { uid, deadAt });
+  await revokeTokens(transaction, { uid, deadAt });
   return true;
 }
 
 /** The new generation already invalidates older tokens. Setting `deadAt` lets them be pruned. */
-async function killTokens(
+async function revokeTokens(
   transaction: Transaction<Tables>,
   { uid, deadAt }: { uid: string; deadAt: number },
 ): Promise<void> {

@@ -3,12 +3,12 @@
 import { sql } from 'kysely';
 import { type AccountStore, isQueueFull } from '../ports.ts';
 import type { SqlStoreContext } from './store.ts';
-import { transactionsOf } from './unavailable.ts';
+import { createTransactionRunner } from './unavailable.ts';
 
-type DeviceCommandSteps = Pick<AccountStore, 'addDeviceCommand' | 'acknowledgeDeviceCommands'>;
+type DeviceCommandOperations = Pick<AccountStore, 'addDeviceCommand' | 'acknowledgeDeviceCommands'>;
 
-export function createDeviceCommandSteps({ connection }: SqlStoreContext): DeviceCommandSteps {
-  const inTransaction = transactionsOf(connection.database);
+export function createDeviceCommandOperations({ connection }: SqlStoreContext): DeviceCommandOperations {
+  const inTransaction = createTransactionRunner(connection.database);
   return {
     addDeviceCommand: (command) =>
       inTransaction(async (transaction) => {

@@ -4,16 +4,16 @@ import type { Transaction } from 'kysely';
 import { type AccountStore, DEVICES_MAX } from '../ports.ts';
 import type { Tables } from './schema.ts';
 import type { SqlStoreContext } from './store.ts';
-import { transactionsOf } from './unavailable.ts';
+import { createTransactionRunner } from './unavailable.ts';
 
-type DeviceSteps = Pick<AccountStore, 'registerDevice' | 'updateDevice' | 'killDevice'>;
+type DeviceOperations = Pick<AccountStore, 'registerDevice' | 'updateDevice' | 'killDevice'>;
 /** An operation that takes a transaction as its first argument. */
-type Within<Step> = Step extends (...parameters: infer Parameters) => infer Answer
-  ? (transaction: Transaction<Tables>, ...parameters: Parameters) => Answer
+type InTransaction<Operation> = Operation extends (...parameters: infer Parameters) => infer Result
+  ? (transaction: Transaction<Tables>, ...parameters: Parameters) => Result
   : never;
 
-export function createDeviceSteps({ connection }: SqlStoreContext): DeviceSteps {
-  const inTransaction = transactionsOf(connection.database);
+export function createDeviceOperations({ connection }: SqlStoreContext): DeviceOperations {
+  const inTransaction = createTransactionRunner(connection.database);
   return {
     registerDevice: (device) => inTransaction((transaction) => registerDevice(transaction, device)),
     updateDevice: (device) => inTransaction((transaction) => updateDevice(transaction, device)),
@@ -21,7 +21,7 @@ export function createDeviceSteps({ connection }: SqlStoreContext): DeviceSteps 
   };
 }
 
-const registerDevice: Within<DeviceSteps['registerDevice']> = async (transaction, device) => {
+const registerDevice: InTransaction<DeviceOperations['registerDevice']> = async (transaction, device) => {
   const holder = await deviceOfSession(transaction, device.sessionStoredId);
   if (holder !== undefined) return { outcome: 'session-has-device', deviceId: holder };
   const { count } = await transaction
@@ -35,7 +35,7 @@ const registerDevice: Within<DeviceSteps['registerDevice']> = async (transaction
   return { outcome: 'registered' };
 };
 
-const updateDevice: Within<DeviceSteps['updateDevice']> = async (transaction, { uid, id, ...changes }) => {
+const updateDevice: InTransaction<DeviceOperations['updateDevice']> = async (transaction, { uid, id, ...changes }) => {
   const known = await findSession(transaction, { uid, id });
   if (known === undefined) return { outcome: 'unknown-device' };
   const { sessionStoredId } = changes;
@@ -47,7 +47,7 @@ const updateDevice: Within<DeviceSteps['updateDevice']> = async (transaction, { 
   return { outcome: 'updated' };
 };
 
-const killDevice: Within<DeviceSteps['killDevice']> = async (transaction, { uid, id }, { deadAt }) => {
+const killDevice: InTransaction<DeviceOperations['killDevice']> = async (transaction, { uid, id }, { deadAt }) => {
   const sessionStoredId = await findSession(transaction, { uid, id });
   if (sessionStoredId === undefined) return 'unknown-device';
   await deleteDevice(transaction, { uid, id });

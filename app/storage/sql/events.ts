@@ -4,10 +4,10 @@
  */
 
 import type { Transaction } from 'kysely';
-import { endCredentials } from '../end-credentials.ts';
+import { revokeServiceCredentials } from '../end-credentials.ts';
 import type { AccountStore } from '../ports.ts';
 import type { AccountEvent, StoredAccountEvent } from '../records.ts';
-import { credentialStepsIn } from './assignments/user-steps.ts';
+import { credentialOperationsIn } from './assignments/user-steps.ts';
 import type { Database, Tables } from './schema.ts';
 import type { SqlStoreContext } from './store.ts';
 
@@ -38,7 +38,7 @@ export async function appendEvents(
       .insertInto('events')
       .values({ cursor, region, hour, kind, uid, at, details: JSON.stringify(details) })
       .execute();
-    await endCredentials(credentialStepsIn(transaction, at), event, accountsHost);
+    await revokeServiceCredentials(credentialOperationsIn(transaction, at), event, accountsHost);
   }
 }
 

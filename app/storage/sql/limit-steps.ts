@@ -5,12 +5,12 @@ import type { AccountStore } from '../ports.ts';
 import type { LimitRecord } from '../records.ts';
 import type { Tables } from './schema.ts';
 import type { SqlStoreContext } from './store.ts';
-import { transactionsOf } from './unavailable.ts';
+import { createTransactionRunner } from './unavailable.ts';
 
-export function createLimitSteps({ connection }: SqlStoreContext): Pick<AccountStore, 'changeLimit'> {
+export function createLimitOperations({ connection }: SqlStoreContext): Pick<AccountStore, 'changeLimit'> {
   return {
     changeLimit: (limitKey, { now, change }) =>
-      transactionsOf(connection.database)(async (transaction) => {
+      createTransactionRunner(connection.database)(async (transaction) => {
         const stored = await transaction
           .selectFrom('limits')
           .select(['hits', 'windowStartedAt', 'blockedUntil', 'expiresAt'])

@@ -2,10 +2,10 @@
 
 import { CONFIRMATION, type MailEntry, type MailStore, minuteOf } from '../mail-ports.ts';
 import type { SqlStoreContext } from './store.ts';
-import { storeStep, transactionsOf } from './unavailable.ts';
+import { createTransactionRunner, withStoreErrors } from './unavailable.ts';
 
-export function createMailSteps({ connection: { database } }: SqlStoreContext): MailStore {
-  const inTransaction = transactionsOf(database);
+export function createMailOperations({ connection: { database } }: SqlStoreContext): MailStore {
+  const inTransaction = createTransactionRunner(database);
   /** Matches this email, but not a newer one that has replaced it. */
   const isSame = ({ uid, kind, id }: MailEntry) => ({ uid, kind, id });
   return {
@@ -44,7 +44,7 @@ export function createMailSteps({ connection: { database } }: SqlStoreContext): 
       }),
 
     waitingMails: (minute, { after, limit }) =>
-      storeStep(() =>
+      withStoreErrors(() =>
         database
           .selectFrom('mails')
           .select(['id', 'uid', 'kind', 'sealed', 'takenAt'])
@@ -57,7 +57,7 @@ export function createMailSteps({ connection: { database } }: SqlStoreContext): 
       ),
 
     failMail: (mail, { failedAt, isLast }) =>
-      storeStep(async () => {
+      withStoreErrors(async () => {
         await database
           .updateTable('mails')
           .set(isLast ? { failedAt, sealed: '' } : { failedAt })
@@ -66,7 +66,7 @@ export function createMailSteps({ connection: { database } }: SqlStoreContext): 
       }),
 
     endMail: (mail) =>
-      storeStep(async () => {
+      withStoreErrors(async () => {
         await database
           .deleteFrom('mails')
           .where((row) => row.and(isSame(mail)))

@@ -4,7 +4,7 @@ import { DEVICE_COMMAND_LIFETIME_MS, MAIL_LIFETIME_MS, TOKEN_LIFETIME_MS } from 
 import { MARKED_CODE_PATTERN, UNVERIFIED_LIFETIME_MS } from '../../accounts/sign-up-marks.ts';
 import type { PruneOptions } from '../ports.ts';
 import type { OneTimeTokenKind } from '../records.ts';
-import { killAccount } from './account-steps.ts';
+import { softDeleteAccount } from './account-steps.ts';
 import type { Database } from './schema.ts';
 
 const MINUTE_MS = 60_000;
@@ -28,7 +28,7 @@ export async function pruneRows(database: Database, { region, options }: Omit<Re
 // Each function selects expired keys by index and then deletes by key, because not every dialect supports DELETE with
 // LIMIT. The delete rechecks any condition that a client may have changed in between.
 const REMOVALS: readonly ((database: Database, removal: Removal) => Promise<number>)[] = [
-  endIdleSessions,
+  expireIdleSessions,
   removeDeadSessions,
   removeDeadTokens,
   removeOldTokens('passwordChangeToken'),
@@ -44,7 +44,7 @@ const REMOVALS: readonly ((database: Database, removal: Removal) => Promise<numb
   removeOldEvents,
 ];
 
-async function endIdleSessions(database: Database, { options, rows }: Removal): Promise<number> {
+async function expireIdleSessions(database: Database, { options, rows }: Removal): Promise<number> {
   const { now, sessionIdleMs } = options;
   const found = await database
     .selectFrom('sessions')
@@ -118,7 +118,8 @@ async function deleteExpiredSignUps(database: Database, { options, rows }: Remov
     .execute();
   if (found.length === 0) return 0;
   await database.transaction().execute(async (transaction) => {
-    for (const { uid } of found) await killAccount(transaction, { uid, deadAt: options.now, onlyUnverified: true });
+    for (const { uid } of found)
+      await softDeleteAccount(transaction, { uid, deadAt: options.now, onlyUnverified: true });
   });
   return found.length;
 }

@@ -5,7 +5,7 @@ import { type AccountReader, DEVICE_COMMANDS_MAX, DEVICES_MAX, SESSIONS_MAX } fr
 import type { AccountRecord, OneTimeTokenRecord, SessionRecord, TokenWithAccount } from '../records.ts';
 import type { SqlConnection } from './dialect/dialect.ts';
 import type { AccountRow, Database, MailRow, SessionRow } from './schema.ts';
-import { storeStep } from './unavailable.ts';
+import { withStoreErrors } from './unavailable.ts';
 
 const ACCOUNT_COLUMNS = [
   'uid',
@@ -55,11 +55,11 @@ export function createSqlReader(connection: SqlConnection): AccountReader {
   const byUid = lazily(() => connection.prepareFirst(accountQuery(database, 'uid')));
   const failureOfMail = lazily(() => connection.prepareFirst(mailQuery(database)));
   return {
-    accountByEmail: (normalizedEmail) => storeStep(async () => accountRecord(await byEmail()([normalizedEmail]))),
-    accountByUid: (uid) => storeStep(async () => accountRecord(await byUid()([uid]))),
-    sessionWithAccount: (storedId) => storeStep(async () => splitSession(await sessionById()([storedId]))),
+    accountByEmail: (normalizedEmail) => withStoreErrors(async () => accountRecord(await byEmail()([normalizedEmail]))),
+    accountByUid: (uid) => withStoreErrors(async () => accountRecord(await byUid()([uid]))),
+    sessionWithAccount: (storedId) => withStoreErrors(async () => splitSession(await sessionById()([storedId]))),
     oneTimeTokenWithAccount: (kind, storedId) =>
-      storeStep(async () => {
+      withStoreErrors(async () => {
         const token = await database
           .selectFrom('oneTimeTokens')
           .selectAll()
@@ -72,9 +72,9 @@ export function createSqlReader(connection: SqlConnection): AccountReader {
           account: accountRecord(await byUid()([token.uid])),
         } satisfies TokenWithAccount<OneTimeTokenRecord>;
       }),
-    devicesOf: ({ uid }) => storeStep(() => devicesOf(database, uid)),
+    devicesOf: ({ uid }) => withStoreErrors(() => devicesOf(database, uid)),
     sessionsOf: ({ uid }) =>
-      storeStep(async () => {
+      withStoreErrors(async () => {
         const rows = await database
           .selectFrom('sessions')
           .select(SESSION_COLUMNS)
@@ -87,7 +87,7 @@ export function createSqlReader(connection: SqlConnection): AccountReader {
         return rows.map(sessionRecord);
       }),
     deviceCommands: ({ uid, id }) =>
-      storeStep(() =>
+      withStoreErrors(() =>
         database
           .selectFrom('deviceCommands')
           .selectAll()
@@ -97,8 +97,9 @@ export function createSqlReader(connection: SqlConnection): AccountReader {
           .limit(DEVICE_COMMANDS_MAX)
           .execute(),
       ),
-    mailFailedAt: ({ uid, kind }) => storeStep(async () => (await failureOfMail()([uid, kind]))?.failedAt ?? undefined),
-    ping: () => storeStep(async () => void (await byUid()(['']))),
+    mailFailedAt: ({ uid, kind }) =>
+      withStoreErrors(async () => (await failureOfMail()([uid, kind]))?.failedAt ?? undefined),
+    ping: () => withStoreErrors(async () => void (await byUid()(['']))),
     close: () => connection.close(),
   };
 }

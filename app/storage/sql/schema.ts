@@ -27,7 +27,7 @@ export interface AccountRow {
 }
 
 export type SessionRow = Omit<
-  { -readonly [Member in keyof SessionRecord]: SessionRecord[Member] },
+  { -readonly [Field in keyof SessionRecord]: SessionRecord[Field] },
   'lineage' | 'origin'
 > & {
   lineage: string | null;

@@ -2,21 +2,21 @@
 
 import type { AssignmentStore } from '../assignment-ports.ts';
 import type { AccountStore } from '../ports.ts';
-import { createAccountSteps } from './account-steps.ts';
-import { createLeftDataSteps } from './assignments/left-data-steps.ts';
-import { createNodeSteps } from './assignments/node-steps.ts';
+import { createAccountOperations } from './account-steps.ts';
+import { createLeftDataOperations } from './assignments/left-data-steps.ts';
+import { createNodeOperations } from './assignments/node-steps.ts';
 import { createAssignmentReader } from './assignments/reader.ts';
-import { createUserSteps } from './assignments/user-steps.ts';
-import { createDeviceCommandSteps } from './device-command-steps.ts';
-import { createDeviceSteps } from './device-steps.ts';
+import { createUserOperations } from './assignments/user-steps.ts';
+import { createDeviceCommandOperations } from './device-command-steps.ts';
+import { createDeviceOperations } from './device-steps.ts';
 import type { SqlConnection } from './dialect/dialect.ts';
 import { readEvents, takeFeed } from './events.ts';
-import { createLimitSteps } from './limit-steps.ts';
-import { createMailSteps } from './mail-steps.ts';
+import { createLimitOperations } from './limit-steps.ts';
+import { createMailOperations } from './mail-steps.ts';
 import { pruneRows } from './prune.ts';
 import { createSqlReader } from './reader.ts';
-import { createTokenSteps } from './token-steps.ts';
-import { storeStep } from './unavailable.ts';
+import { createTokenOperations } from './token-steps.ts';
+import { withStoreErrors } from './unavailable.ts';
 
 export interface SqlStoreContext {
   readonly connection: SqlConnection;
@@ -34,17 +34,17 @@ export function createSqlStore(context: SqlStoreContext): AccountStore & Assignm
   return {
     ...createAssignmentReader(connection),
     ...createSqlReader(connection),
-    ...createAccountSteps(context),
-    ...createTokenSteps(context),
-    ...createDeviceSteps(context),
-    ...createDeviceCommandSteps(context),
-    ...createLimitSteps(context),
-    ...createMailSteps(context),
-    ...createUserSteps(context),
-    ...createNodeSteps(context),
-    ...createLeftDataSteps(connection),
-    eventsAfter: (after, limit) => storeStep(() => readEvents(connection.database, { region, after, limit })),
-    takeFeed: (reader, turn) => storeStep(() => takeFeed(connection.database, { region, reader, turn })),
-    prune: (options) => storeStep(() => pruneRows(connection.database, { region, options })),
+    ...createAccountOperations(context),
+    ...createTokenOperations(context),
+    ...createDeviceOperations(context),
+    ...createDeviceCommandOperations(context),
+    ...createLimitOperations(context),
+    ...createMailOperations(context),
+    ...createUserOperations(context),
+    ...createNodeOperations(context),
+    ...createLeftDataOperations(connection),
+    eventsAfter: (after, limit) => withStoreErrors(() => readEvents(connection.database, { region, after, limit })),
+    takeFeed: (reader, turn) => withStoreErrors(() => takeFeed(connection.database, { region, reader, turn })),
+    prune: (options) => withStoreErrors(() => pruneRows(connection.database, { region, options })),
   };
 }

@@ -5,9 +5,9 @@ import { isReplacedByNext } from '../records.ts';
 import { deleteDevice } from './device-steps.ts';
 import { appendEvents } from './events.ts';
 import type { SqlStoreContext } from './store.ts';
-import { storeStep, transactionsOf } from './unavailable.ts';
+import { createTransactionRunner, withStoreErrors } from './unavailable.ts';
 
-type TokenSteps = Pick<
+type TokenOperations = Pick<
   AccountStore,
   | 'createSession'
   | 'countSessions'
@@ -18,9 +18,9 @@ type TokenSteps = Pick<
   | 'spendTry'
 >;
 
-export function createTokenSteps(context: SqlStoreContext): TokenSteps {
+export function createTokenOperations(context: SqlStoreContext): TokenOperations {
   const { database } = context.connection;
-  const inTransaction = transactionsOf(database);
+  const inTransaction = createTransactionRunner(database);
   return {
     createSession: (session, { events }) =>
       inTransaction(async (transaction) => {
@@ -29,7 +29,7 @@ export function createTokenSteps(context: SqlStoreContext): TokenSteps {
       }),
 
     countSessions: ({ uid }) =>
-      storeStep(async () => {
+      withStoreErrors(async () => {
         const { count } = await database
           .selectFrom('sessions')
           .select(({ fn }) => fn.countAll<number>().as('count'))
@@ -40,7 +40,7 @@ export function createTokenSteps(context: SqlStoreContext): TokenSteps {
       }),
 
     touchSession: (storedId, use) =>
-      storeStep(async () => {
+      withStoreErrors(async () => {
         await database
           .updateTable('sessions')
           .set(use)
@@ -81,7 +81,7 @@ export function createTokenSteps(context: SqlStoreContext): TokenSteps {
       }),
 
     takeOneTimeToken: (kind, storedId, { deadAt }) =>
-      storeStep(async () => {
+      withStoreErrors(async () => {
         const { numUpdatedRows } = await database
           .updateTable('oneTimeTokens')
           .set({ deadAt })

@@ -5,18 +5,18 @@ import { StoreUnavailable } from '../errors.ts';
 import type { Database, Tables } from './schema.ts';
 
 /** Runs a store operation. Any error is rethrown as StoreUnavailable, with the original as its cause. */
-export async function storeStep<Value>(step: () => Promise<Value>): Promise<Value> {
+export async function withStoreErrors<Value>(operation: () => Promise<Value>): Promise<Value> {
   try {
-    return await step();
+    return await operation();
   } catch (cause) {
     if (cause instanceof StoreUnavailable) throw cause;
     throw new StoreUnavailable('a SQL store operation failed', { cause });
   }
 }
 
-/** Creates a function that runs a callback in a transaction, and converts errors like {@link storeStep}. */
-export function transactionsOf(
+/** Creates a function that runs a callback in a transaction, and converts errors like {@link withStoreErrors}. */
+export function createTransactionRunner(
   database: Database,
-): <Value>(steps: (transaction: Transaction<Tables>) => Promise<Value>) => Promise<Value> {
-  return (steps) => storeStep(() => database.transaction().execute(steps));
+): <Value>(work: (transaction: Transaction<Tables>) => Promise<Value>) => Promise<Value> {
+  return (work) => withStoreErrors(() => database.transaction().execute(work));
 }

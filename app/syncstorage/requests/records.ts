@@ -13,7 +13,7 @@ const FIELDS = new Set(['id', 'payload', 'sortindex', 'ttl', 'modified', 'collec
 const TYPES = ['application/json', 'text/plain', 'application/newlines'];
 const LINES = 'application/newlines';
 /** Matches an all-zero IV, which means that the client did not encrypt its keys properly. */
-const UNSEALED = /"IV":\s*"AAAAAAAAAAAAAAAAAAAAAA=="/;
+const ZERO_IV = /"IV":\s*"AAAAAAAAAAAAAAAAAAAAAA=="/;
 
 /** The records of an upload. */
 export interface Upload {
@@ -58,13 +58,13 @@ export function readUpload(body: string, { type, collection }: { type: string; c
       failed.set(id, change);
       continue;
     }
-    const more = payloadBytes(change);
-    isFull ||= bytes + more > LIMITS.max_post_bytes;
+    const size = payloadBytes(change);
+    isFull ||= bytes + size > LIMITS.max_post_bytes;
     if (isFull) failed.set(id, 'retry bytes');
     else if (accepted.length === LIMITS.max_post_records) failed.set(id, 'retry bso');
     else {
       accepted.push(change);
-      bytes += more;
+      bytes += size;
     }
   }
   return { accepted, failed, bytes };
@@ -121,7 +121,7 @@ function readRecord(item: object, { id, collection }: { id: string; collection: 
   if (!(payload === undefined || payload === null || typeof payload === 'string')) return 'invalid payload';
   if (!isAbsentOrWithin(sortindex, -SORTINDEX_MAX, SORTINDEX_MAX)) return 'invalid sortindex';
   if (!isAbsentOrWithin(ttl, 0, TTL_MAX)) return 'invalid ttl';
-  if (collection === 'crypto' && UNSEALED.test(payload ?? ''))
+  if (collection === 'crypto' && ZERO_IV.test(payload ?? ''))
     throw badRequest('the keys are not properly encrypted', 'invalidRecord');
   return { id, payload: payload ?? undefined, sortindex: sortindex ?? undefined, ttl: ttl ?? undefined };
 }

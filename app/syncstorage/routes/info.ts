@@ -2,7 +2,7 @@
 
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { LRUCache } from 'lru-cache';
-import { answerJson, jsonObject } from '../answers.ts';
+import { jsonObject, sendJson } from '../answers.ts';
 import { LIMITS } from '../limits.ts';
 import { checkConditions } from '../requests/conditions.ts';
 import { timeText } from '../times.ts';
@@ -10,31 +10,31 @@ import type { StorageServerOptions, UserRequest, UserRoutes } from './routes.ts'
 
 const KIB = 1024;
 /** Size of the `/info/collections` cache. An entry takes about 500 bytes unless the user has many collections. */
-const KNOWN = { max: 5000, maxSize: 2_500_000 };
+const CACHE_LIMITS = { max: 5000, maxSize: 2_500_000 };
 /** The last-modified time of the limits. It is constant, because clients compare it as text. */
-const NEVER = 0;
+const NEVER_MODIFIED = 0;
 
 export function infoRoutes({ reader, quotaBytes }: StorageServerOptions): UserRoutes {
   /** Builds a route handler that is conditional on the user's last-modified time. */
-  const about =
+  const infoRoute =
     (describe: (uid: number, modified: number) => string) =>
     (request: FastifyRequest, reply: FastifyReply, { uid }: UserRequest) => {
       const modified = reader.userModified(uid);
       checkConditions(request, modified);
-      return answerJson(reply, modified, describe(uid, modified));
+      return sendJson(reply, modified, describe(uid, modified));
     };
   const limits = JSON.stringify(LIMITS);
-  const known = new LRUCache<number, { readonly modified: number; readonly text: string }>({
-    ...KNOWN,
+  const cache = new LRUCache<number, { readonly modified: number; readonly text: string }>({
+    ...CACHE_LIMITS,
     sizeCalculation: ({ text }) => text.length,
   });
   return {
     // Cached, because every sync starts with this request and usually nothing has changed.
-    'GET /info/collections': about((uid, modified) => {
-      const before = known.get(uid);
-      if (before?.modified === modified) return before.text;
+    'GET /info/collections': infoRoute((uid, modified) => {
+      const cached = cache.get(uid);
+      if (cached?.modified === modified) return cached.text;
       const text = jsonObject(reader.collections(uid).map(({ name, modified: time }) => [name, timeText(time)]));
-      known.set(uid, { modified, text });
+      cache.set(uid, { modified, text });
       return text;
     }),
     *'GET /info/collection_counts'(request, reply, { uid }) {
@@ -45,14 +45,14 @@ export function infoRoutes({ reader, quotaBytes }: StorageServerOptions): UserRo
         counts.set(name, (counts.get(name) ?? 0) + count);
         yield;
       }
-      answerJson(reply, modified, jsonObject(counts));
+      sendJson(reply, modified, jsonObject(counts));
     },
-    'GET /info/collection_usage': about((uid) =>
+    'GET /info/collection_usage': infoRoute((uid) =>
       jsonObject([...reader.usage(uid)].map(([name, bytes]) => [name, bytes / KIB])),
     ),
-    'GET /info/quota': about((uid) =>
+    'GET /info/quota': infoRoute((uid) =>
       JSON.stringify([reader.storedBytes(uid) / KIB, quotaBytes === undefined ? null : quotaBytes / KIB]),
     ),
-    'GET /info/configuration': (_request, reply) => answerJson(reply, NEVER, limits),
+    'GET /info/configuration': (_request, reply) => sendJson(reply, NEVER_MODIFIED, limits),
   };
 }

@@ -21,7 +21,7 @@ interface QuotaQuestion {
  * concurrent uploads cannot exceed the quota together.
  * @throws StorageRefused 403
  */
-export function* makeRoom(options: StorageServerOptions, question: QuotaQuestion): Steps {
+export function* ensureQuota(options: StorageServerOptions, question: QuotaQuestion): Steps {
   const { reader, cleaner, quotaBytes } = options;
   const { target, changes, batch, isLast } = question;
   if (reader.collectionModified(target) === 0 && reader.collections(target.uid).length >= BOUNDS.userCollections)

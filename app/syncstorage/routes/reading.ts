@@ -2,7 +2,7 @@
 
 import { Readable } from 'node:stream';
 import type { FastifyRequest } from 'fastify';
-import { answerJson, LAST_MODIFIED, recordText } from '../answers.ts';
+import { LAST_MODIFIED, recordText, sendJson } from '../answers.ts';
 import { NoSuchRecord, StorageRefused } from '../refused.ts';
 import { checkConditions } from '../requests/conditions.ts';
 import { readListRequest, writeOffset } from '../requests/selection.ts';
@@ -12,7 +12,7 @@ import { timeText } from '../times.ts';
 import { collectionOf, idOf, queryOf, type RouteOptions, type UserRequest, type UserRoutes } from './routes.ts';
 
 /** Delimiters of the two list formats: a JSON array and newline-delimited JSON. */
-const FORMS = {
+const FORMATS = {
   'application/json': { open: '[', between: ',', afterEach: '', close: ']' },
   'application/newlines': { open: '', between: '', afterEach: '\n', close: '' },
 } as const;
@@ -27,7 +27,7 @@ export function readingRoutes({ reader, report }: RouteOptions): UserRoutes {
       const record = reader.record({ uid, collection: collectionOf(request) }, idOf(request));
       checkConditions(request, record?.modified ?? 0);
       if (record === undefined) throw new NoSuchRecord();
-      return answerJson(reply, record.modified, recordText(record));
+      return sendJson(reply, record.modified, recordText(record));
     },
     *'GET /storage/:collection'(request, reply, user) {
       const type = acceptedType(request);
@@ -88,12 +88,12 @@ interface ListOptions {
   readonly after: Position | undefined;
   readonly limit: number | undefined;
   readonly isFull: boolean;
-  readonly type: keyof typeof FORMS;
+  readonly type: keyof typeof FORMATS;
 }
 
 /** Serializes a list incrementally. Each call to `next` returns one page. */
 function createList(read: ReadPage, { after: start, limit = Number.MAX_SAFE_INTEGER, isFull, type }: ListOptions) {
-  const { open, between, afterEach, close } = FORMS[type];
+  const { open, between, afterEach, close } = FORMATS[type];
   let after = start;
   let opening: string = open;
   const list = {
@@ -140,12 +140,12 @@ function streamOf(list: ReturnType<typeof createList>, start: { first: string; r
   return stream;
 }
 
-function acceptedType({ headers }: FastifyRequest): keyof typeof FORMS {
+function acceptedType({ headers }: FastifyRequest): keyof typeof FORMATS {
   const accept = headers.accept || '*/*';
   const types = accept.split(',').map((one) => one.split(';', 1)[0]?.trim().toLowerCase() ?? '');
   if (types.some((type) => ['*/*', 'application/*', 'application/json'].includes(type))) return 'application/json';
   if (types.includes('application/newlines')) return 'application/newlines';
-  throw new StorageRefused(`Accept: got "${accept.slice(0, 100)}", allowed: ${Object.keys(FORMS).join(', ')}`, {
+  throw new StorageRefused(`Accept: got "${accept.slice(0, 100)}", allowed: ${Object.keys(FORMATS).join(', ')}`, {
     statusCode: 406,
   });
 }

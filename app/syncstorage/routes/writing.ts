@@ -1,7 +1,7 @@
 /** Routes that write and delete records. */
 
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { answerChange, answerJson, jsonObject } from '../answers.ts';
+import { jsonObject, sendJson, sendWriteResult } from '../answers.ts';
 import { BOUNDS, LIMITS } from '../limits.ts';
 import { badRequest, NoSuchRecord, unavailable } from '../refused.ts';
 import { takeText } from '../requests/body.ts';
@@ -11,11 +11,11 @@ import { readIds } from '../requests/selection.ts';
 import type { Steps } from '../store/steps.ts';
 import type { UserCollection } from '../store/writer.ts';
 import { timeText } from '../times.ts';
-import { makeRoom } from './quota.ts';
+import { ensureQuota } from './quota.ts';
 import { collectionOf, idOf, queryOf, type RouteOptions, type UserRequest, type UserRoutes } from './routes.ts';
 
 /** The optional headers that declare an upload's size, with their limits. */
-const ANNOUNCED = {
+const SIZE_HEADER_LIMITS = {
   'x-weave-records': LIMITS.max_post_records,
   'x-weave-bytes': LIMITS.max_post_bytes,
   'x-weave-total-records': LIMITS.max_total_records,
@@ -25,11 +25,11 @@ const ANNOUNCED = {
 export function writingRoutes(options: RouteOptions): UserRoutes {
   const { reader, writer, batches, report } = options;
   const targetOf = (request: FastifyRequest, uid: number) => ({ uid, collection: collectionOf(request) });
-  const answerDeletion = (reply: FastifyReply, time: number) =>
-    answerChange(reply, time, jsonObject([['modified', timeText(time)]]));
+  const sendDeletionResult = (reply: FastifyReply, time: number) =>
+    sendWriteResult(reply, time, jsonObject([['modified', timeText(time)]]));
   const deleteAll = (request: FastifyRequest, reply: FastifyReply, { uid }: UserRequest) => {
     checkConditions(request, reader.userModified(uid));
-    return answerChange(reply, writer.deleteCollections(uid), '{}');
+    return sendWriteResult(reply, writer.deleteCollections(uid), '{}');
   };
   return {
     *'PUT /storage/:collection/:id'(request, reply, { uid }) {
@@ -38,13 +38,13 @@ export function writingRoutes(options: RouteOptions): UserRoutes {
       readContentType(request.headers['content-type'], { isList: false });
       const change = readOneRecord(takeText(request.body), { id, collection: target.collection });
       checkConditions(request, reader.record(target, id)?.modified ?? 0);
-      yield* makeRoom(options, { target, changes: [change], isLast: true });
+      yield* ensureQuota(options, { target, changes: [change], isLast: true });
       const time = writer.write(target, [change]);
-      return answerChange(reply, time, timeText(time));
+      return sendWriteResult(reply, time, timeText(time));
     },
     *'POST /storage/:collection'(request, reply, { uid }) {
       const target = targetOf(request, uid);
-      checkAnnounced(request);
+      checkSizeHeaders(request);
       const type = readContentType(request.headers['content-type'], { isList: true });
       const step = batchOf(queryOf(request));
       const upload = readUpload(takeText(request.body), { type, collection: target.collection });
@@ -54,14 +54,14 @@ export function writingRoutes(options: RouteOptions): UserRoutes {
       const [why] = upload.failed.values();
       if (why !== undefined)
         report({ request, statusCode: 200, reason: `${upload.failed.size} records failed, the first with: ${why}` });
-      return yield* answerUpload(reply, { target, upload, ...step });
+      return yield* handleUpload(reply, { target, upload, ...step });
     },
     'DELETE /storage/:collection/:id': (request, reply, { uid }) => {
       const [target, id] = [targetOf(request, uid), idOf(request)];
       const record = reader.record(target, id);
       checkConditions(request, record?.modified ?? 0);
       if (record === undefined) throw new NoSuchRecord();
-      return answerDeletion(reply, writer.deleteRecords(target, [id]));
+      return sendDeletionResult(reply, writer.deleteRecords(target, [id]));
     },
     *'DELETE /storage/:collection'(request, reply, { uid }) {
       const target = targetOf(request, uid);
@@ -70,15 +70,15 @@ export function writingRoutes(options: RouteOptions): UserRoutes {
       const time =
         ids === undefined ? writer.deleteCollections(uid, target.collection) : writer.deleteRecords(target, ids);
       yield* writer.finish(uid);
-      return answerDeletion(reply, time);
+      return sendDeletionResult(reply, time);
     },
     'DELETE /storage': deleteAll,
     'DELETE ': deleteAll,
   };
 
-  function* answerUpload(reply: FastifyReply, { target, upload, batch: id, isLast }: UploadStep): Steps<FastifyReply> {
+  function* handleUpload(reply: FastifyReply, { target, upload, batch: id, isLast }: UploadStep): Steps<FastifyReply> {
     const { accepted: changes, failed } = upload;
-    const members: [string, string][] = [
+    const fields: [string, string][] = [
       ['success', JSON.stringify(changes.map((change) => change.id))],
       ['failed', jsonObject([...failed].map(([recordId, why]) => [recordId, JSON.stringify(why)]))],
     ];
@@ -86,17 +86,17 @@ export function writingRoutes(options: RouteOptions): UserRoutes {
     checkTotal((batch?.size.records ?? 0) + changes.length, (batch?.size.bytes ?? 0) + upload.bytes);
     if (id === undefined && !isLast && batches.count(target.uid) >= BOUNDS.userBatches)
       throw unavailable(`the user has ${BOUNDS.userBatches} uncommitted batches; each expires after two hours`);
-    yield* makeRoom(options, { target, changes, batch, isLast });
+    yield* ensureQuota(options, { target, changes, batch, isLast });
     if (!isLast) {
       const open = id ?? batches.start(target);
       yield* batches.add(open, changes);
-      const answer = jsonObject([['batch', JSON.stringify(open)], ...members]);
-      return answerJson(reply.code(202), reader.collectionModified(target), answer);
+      const body = jsonObject([['batch', JSON.stringify(open)], ...fields]);
+      return sendJson(reply.code(202), reader.collectionModified(target), body);
     }
     if (id !== undefined) yield* batches.add(id, changes);
     const time = id === undefined ? writer.write(target, changes) : writer.commit(target, id);
     yield* writer.finish(target.uid);
-    return answerChange(reply, time, jsonObject([['modified', timeText(time)], ...members]));
+    return sendWriteResult(reply, time, jsonObject([['modified', timeText(time)], ...fields]));
   }
 
   function findBatch(id: string, target: UserCollection) {
@@ -123,8 +123,8 @@ function batchOf(query: URLSearchParams): Pick<UploadStep, 'batch' | 'isLast'> {
   return { batch: isNew ? undefined : batch, isLast: batch === null || commit !== null };
 }
 
-function checkAnnounced({ headers }: FastifyRequest): void {
-  for (const [name, max] of Object.entries(ANNOUNCED)) {
+function checkSizeHeaders({ headers }: FastifyRequest): void {
+  for (const [name, max] of Object.entries(SIZE_HEADER_LIMITS)) {
     const text = headers[name];
     if (text === undefined) continue;
     if (!/^\d{1,15}$/.test(String(text))) throw badRequest(`${name}: got "${text}", allowed: a non-negative integer`);

@@ -7,7 +7,7 @@ import { fsync, openSync, statSync } from 'node:fs';
 import type { DatabaseSync } from 'node:sqlite';
 import { Worker } from 'node:worker_threads';
 import type { Log } from '../../platform/log.ts';
-import { LOG_BYTES_KEPT } from './database.ts';
+import { WAL_SIZE_LIMIT_BYTES } from './database.ts';
 
 /** SQLite's default: 4 MiB. */
 const INLINE_PAGES = 1000;
@@ -62,11 +62,11 @@ export function startCheckpoints(database: DatabaseSync, log: Log): { stop(): Pr
   const file = `${path}-wal`;
   const check = () => {
     const { size } = statSync(file);
-    database.exec(`PRAGMA journal_size_limit = ${Math.max(LOG_BYTES_KEPT, size - SHRINK_BYTES)}`);
+    database.exec(`PRAGMA journal_size_limit = ${Math.max(WAL_SIZE_LIMIT_BYTES, size - SHRINK_BYTES)}`);
     if (thread !== undefined) return;
     if (backlogOf(database, 'NOOP') > BACKLOG_PAGES_MAX) startThread();
     // SQLite truncates the WAL in the first commit after a complete checkpoint.
-    else if (size > LOG_BYTES_KEPT + SHRINK_BYTES && backlogOf(database, 'PASSIVE') === 0)
+    else if (size > WAL_SIZE_LIMIT_BYTES + SHRINK_BYTES && backlogOf(database, 'PASSIVE') === 0)
       database.exec('INSERT OR REPLACE INTO probe (id, filler) VALUES (1, randomblob(16))');
   };
   /** Flushes while the thread copies. One large flush at the end would occupy the disk, and every commit would wait behind it. */

@@ -12,12 +12,12 @@ import { prepareCommitStep } from './commits.ts';
 import { firstStepOf, inTransaction, STEP_RECORDS, type Steps } from './steps.ts';
 
 /** Pages to release per incremental vacuum. SQLite searches its freelist for each page. */
-const PAGES_AT_ONCE = 64;
+const VACUUM_PAGES_PER_STEP = 64;
 /** 2 MiB. The next checkpoint truncates all released pages, and blocks the event loop in proportion to their number. */
 const TRUNCATED_PAGES_MAX = 512;
 /** Delay between steps, which gives requests priority. */
 const PAUSE_MS = 20;
-const EVERY_MS = 60_000;
+const CLEANUP_INTERVAL_MS = 60_000;
 /**
  * Cleanup is postponed above this event loop utilization, or it would use up the gaps that long requests leave for
  * other users.
@@ -39,7 +39,7 @@ export function startCleaning(cleaner: Cleaner, log: Log, isBusy = createBusyChe
   let postponements = 0;
   const next = () => {
     postponements = isBusy() && postponements < POSTPONEMENTS_MAX ? postponements + 1 : 0;
-    let pauseMs = EVERY_MS;
+    let pauseMs = CLEANUP_INTERVAL_MS;
     try {
       if (postponements > 0 || cleaner.clean()) pauseMs = PAUSE_MS;
     } catch (error) {
@@ -49,7 +49,7 @@ export function startCleaning(cleaner: Cleaner, log: Log, isBusy = createBusyChe
     isBusy();
     timer = setTimeout(next, pauseMs);
   };
-  timer = setTimeout(next, EVERY_MS);
+  timer = setTimeout(next, CLEANUP_INTERVAL_MS);
   return { stop: () => clearTimeout(timer) };
 }
 
@@ -108,7 +108,7 @@ export function createCleaner(database: DatabaseSync, now: () => number): Cleane
       return true;
     }
     const before = Number(pageCount.get()?.['page_count']);
-    database.exec(`PRAGMA incremental_vacuum(${PAGES_AT_ONCE})`);
+    database.exec(`PRAGMA incremental_vacuum(${VACUUM_PAGES_PER_STEP})`);
     const freed = before - Number(pageCount.get()?.['page_count']);
     pagesToTruncate += freed;
     return freed > 0;

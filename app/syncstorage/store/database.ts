@@ -7,10 +7,10 @@ import { inTransaction } from './steps.ts';
 export { inTransaction };
 
 /** Other processes hold a lock for at most one backup step. */
-const BUSY_MS_MAX = 5000;
+const BUSY_TIMEOUT_MS = 5000;
 const CACHE_KIB = 8192;
 /** The write-ahead log is truncated to this size after a burst. */
-export const LOG_BYTES_KEPT = 16_777_216;
+export const WAL_SIZE_LIMIT_BYTES = 16_777_216;
 
 /**
  * Schema migrations. Each runs once, in order, and must never change after it has run anywhere.
@@ -22,7 +22,7 @@ export const LOG_BYTES_KEPT = 16_777_216;
  * Triggers maintain each collection's size, including expired records that are not yet deleted, so quota checks need no
  * scan. The indexes cover counting and sorting, so payloads are read only to be returned.
  */
-const STEPS: readonly string[] = [
+const MIGRATIONS: readonly string[] = [
   `CREATE TABLE addresses (address TEXT PRIMARY KEY) STRICT;
   CREATE TABLE users (uid INTEGER PRIMARY KEY, modified INTEGER NOT NULL) STRICT;
   CREATE TABLE collections (
@@ -94,12 +94,12 @@ export class RecordsRefused extends Error {
  * @throws RecordsRefused, or a SQLite error
  */
 export function openRecords(file: string, { finishesCommits = true } = {}): DatabaseSync {
-  const database = new DatabaseSync(file, { timeout: BUSY_MS_MAX });
+  const database = new DatabaseSync(file, { timeout: BUSY_TIMEOUT_MS });
   try {
     // FULL makes acknowledged writes survive a host crash. Incremental vacuum releases the space of deleted records,
     // and must be enabled before the first table exists.
     database.exec(`PRAGMA auto_vacuum = INCREMENTAL; PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL;
-      PRAGMA journal_size_limit = ${LOG_BYTES_KEPT}; PRAGMA cache_size = -${CACHE_KIB}`);
+      PRAGMA journal_size_limit = ${WAL_SIZE_LIMIT_BYTES}; PRAGMA cache_size = -${CACHE_KIB}`);
     migrate(database, file);
     if (finishesCommits) finishCommits(database);
     return database;
@@ -116,8 +116,8 @@ function finishCommits(database: DatabaseSync): void {
 
 function migrate(database: DatabaseSync, file: string): void {
   const { user_version: done } = database.prepare('PRAGMA user_version').get() as { user_version: number };
-  if (done > STEPS.length)
-    throw new RecordsRefused(`${file} has schema ${done}; this release supports versions up to ${STEPS.length}`);
-  for (const [index, step] of STEPS.entries())
+  if (done > MIGRATIONS.length)
+    throw new RecordsRefused(`${file} has schema ${done}; this release supports versions up to ${MIGRATIONS.length}`);
+  for (const [index, step] of MIGRATIONS.entries())
     if (index >= done) inTransaction(database, () => database.exec(`${step} PRAGMA user_version = ${index + 1}`));
 }

@@ -6,7 +6,7 @@ import { type Page, type PageOptions, preparePages, type Selection, type StoredR
 import type { RecordChange, UserCollection } from './writer.ts';
 
 /** Index entries that are counted in one step. */
-const COUNTED_AT_ONCE = 10_000;
+const COUNT_STEP_SIZE = 10_000;
 
 /** A collection's name and last-modified time. */
 export interface CollectionState {
@@ -50,9 +50,9 @@ export function createStorageReader(database: DatabaseSync, now: () => number): 
   const following =
     'FROM records INDEXED BY recordsByTime WHERE collection = ? AND (modified, id) > (?, ?) ORDER BY modified, id';
   const countStep = database.prepare(
-    `SELECT count(*) FILTER (WHERE ${IS_LIVE}) AS count FROM (SELECT expires ${following} LIMIT ${COUNTED_AT_ONCE})`,
+    `SELECT count(*) FILTER (WHERE ${IS_LIVE}) AS count FROM (SELECT expires ${following} LIMIT ${COUNT_STEP_SIZE})`,
   );
-  const endOfStep = database.prepare(`SELECT modified, id ${following} LIMIT 1 OFFSET ${COUNTED_AT_ONCE - 1}`);
+  const endOfStep = database.prepare(`SELECT modified, id ${following} LIMIT 1 OFFSET ${COUNT_STEP_SIZE - 1}`);
   const usage = database.prepare('SELECT name, bytes FROM collections WHERE uid = ? ORDER BY name');
   const stored = database.prepare(
     `SELECT ifnull(sum(bytes + records * ${RECORD_BYTES} + idBytes * ${ID_BYTE_COST}), 0) AS bytes FROM (

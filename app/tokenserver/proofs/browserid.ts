@@ -1,7 +1,7 @@
 /** Authenticates BrowserID assertions. Runs the cheap checks first, then issuer trust, and signatures last. */
 
 import {
-  type AssertionFault,
+  type AssertionErrorKind,
   AssertionRefused,
   attestedUser,
   checkCertificateTimes,
@@ -13,7 +13,7 @@ import type { Count } from '../../platform/figures.ts';
 import type { AssertionVerifier } from '../signature-verifier.ts';
 import { type TokenErrorCode, TokenRefused } from '../token-errors.ts';
 import { type Issuers, IssuerUnavailable } from './issuers.ts';
-import { claimedNumber, type Proof } from './proof.ts';
+import { parseNumericClaim, type VerifiedIdentity } from './proof.ts';
 
 interface BrowserIdOptions {
   /** The required audience origin. */
@@ -25,7 +25,7 @@ interface BrowserIdOptions {
 }
 
 /** Maps each assertion error to a client error code and a metric name. */
-const FAULTS: Readonly<Record<AssertionFault, readonly [TokenErrorCode, string]>> = {
+const ASSERTION_ERRORS: Readonly<Record<AssertionErrorKind, readonly [TokenErrorCode, string]>> = {
   malformed: ['INVALID_CREDENTIALS', 'invalid_assertion'],
   chain: ['INVALID_CREDENTIALS', 'unsupported_cert_chain_error'],
   audience: ['INVALID_CREDENTIALS', 'audience_mismatch_error'],
@@ -38,18 +38,18 @@ const FAULTS: Readonly<Record<AssertionFault, readonly [TokenErrorCode, string]>
  * Creates a function that verifies an assertion and returns the identity. It throws TokenRefused or
  * VerifierUnavailable.
  */
-export function createBrowserIdProver(
+export function createBrowserIdAuthenticator(
   options: BrowserIdOptions,
-): (assertion: string, clientState: string) => Promise<Proof> {
+): (assertion: string, clientState: string) => Promise<VerifiedIdentity> {
   const { count } = options;
   return async (assertion, clientState) => {
     try {
       const { issuer, email, claims } = await verify(options, assertion);
       count(issuer === LOADTEST_HOST ? 'token.assertion.loadtest' : 'token.assertion.verify_success');
-      return proofOf(claims, { email, clientState });
+      return identityFromClaims(claims, { email, clientState });
     } catch (cause) {
       if (cause instanceof AssertionRefused) {
-        const [code, name] = FAULTS[cause.fault];
+        const [code, name] = ASSERTION_ERRORS[cause.fault];
         count('token.assertion.verify_failure');
         count(`token.assertion.${name}`);
         throw new TokenRefused(code, { cause });
@@ -78,18 +78,18 @@ async function verify({ audience, issuers, verifier, now }: BrowserIdOptions, te
   return user;
 }
 
-function proofOf(
+function identityFromClaims(
   claims: Readonly<Record<string, unknown>>,
-  { email, clientState }: Pick<Proof, 'email' | 'clientState'>,
-): Proof {
+  { email, clientState }: Pick<VerifiedIdentity, 'email' | 'clientState'>,
+): VerifiedIdentity {
   const { 'fxa-deviceId': deviceId, 'fxa-tokenVerified': isVerified = true } = claims;
   // The user has not confirmed the session yet.
   if (isVerified !== true) throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'the session is not confirmed' });
   return {
     email,
     clientState,
-    generation: claimedNumber(claims['fxa-generation'], 'INVALID_GENERATION'),
-    keysChangedAt: claimedNumber(claims['fxa-keysChangedAt'], 'MALFORMED_KEYS_CHANGED_AT'),
+    generation: parseNumericClaim(claims['fxa-generation'], 'INVALID_GENERATION'),
+    keysChangedAt: parseNumericClaim(claims['fxa-keysChangedAt'], 'MALFORMED_KEYS_CHANGED_AT'),
     deviceId: typeof deviceId === 'string' ? deviceId : undefined,
   };
 }

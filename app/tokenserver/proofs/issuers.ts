@@ -3,7 +3,7 @@
 import { LRUCache } from 'lru-cache';
 import { type Dispatcher, request } from 'undici';
 import * as z from 'zod';
-import { describedKey } from '../../browserid/verification-key.ts';
+import { serializedKeySchema } from '../../browserid/verification-key.ts';
 import { parseBoundedJson } from '../../platform/json-depth.ts';
 
 /** An issuer's keys are temporarily unavailable. */
@@ -39,7 +39,7 @@ const DOCUMENTS_MAX = 1000;
 const FRESH_MS = 3_600_000;
 /** How long a failed fetch is cached. */
 const RETRY_MS = 30_000;
-const DOCUMENT_MS_MAX = 5000;
+const FETCH_TIMEOUT_MS = 5000;
 const DELEGATIONS_MAX = 6;
 const KEYS_MAX = 10;
 
@@ -102,7 +102,7 @@ export function createIssuers(options: IssuersOptions): Issuers {
 async function fetchDocument(url: string, dispatcher: Dispatcher): Promise<Published> {
   const { statusCode, headers, body } = await request(`${url}/.well-known/browserid`, {
     dispatcher,
-    signal: AbortSignal.timeout(DOCUMENT_MS_MAX),
+    signal: AbortSignal.timeout(FETCH_TIMEOUT_MS),
     headers: { accept: 'application/json' },
   });
   const contentType = String(headers['content-type'] ?? '');
@@ -112,10 +112,10 @@ async function fetchDocument(url: string, dispatcher: Dispatcher): Promise<Publi
     throw new Error(`${url} returned status ${statusCode} with content type ${contentType || 'none'}`);
   }
   const document = supportDocument.parse(parseBoundedJson(await body.text()));
-  const own = document['public-key'];
-  const described = [...(document.keys ?? []), ...(own === undefined ? [] : [own])];
-  const keys = described.flatMap((key) => {
-    const parsed = describedKey.safeParse(key);
+  const legacyKey = document['public-key'];
+  const candidates = [...(document.keys ?? []), ...(legacyKey === undefined ? [] : [legacyKey])];
+  const keys = candidates.flatMap((key) => {
+    const parsed = serializedKeySchema.safeParse(key);
     return parsed.success ? [JSON.stringify(parsed.data)] : [];
   });
   return { keys: document.disabled === true ? [] : keys, authority: document.authority };

@@ -9,16 +9,16 @@ import { thunderbirdUser } from '../../assignments/account-users.ts';
 import { SYNC_SCOPE, THUNDERBIRD_SYNC_SCOPE } from '../../oauth/scopes.ts';
 import { isJsonTooDeep, JSON_DEPTH_MAX, parseBoundedJson } from '../../platform/json-depth.ts';
 import { TokenRefused } from '../token-errors.ts';
-import { claimedNumber, type KeyId, type Proof } from './proof.ts';
+import { type KeyId, parseNumericClaim, type VerifiedIdentity } from './proof.ts';
 import { createPublishedKeys } from './published-keys.ts';
 
-const ASKED_MS_MAX = 5000;
+const VERIFY_TIMEOUT_MS = 5000;
 /** Limits concurrent remote verifications, because an attacker can send any number of made-up tokens. */
-const ASKED_AT_ONCE_MAX = 64;
+const MAX_CONCURRENT_VERIFICATIONS = 64;
 /** More than any client clock skew. A future key timestamp would lock out clients with the real key until that time. */
-const KEY_AHEAD_MS_MAX = 86_400_000;
-const ANSWERS_MAX = 10_000;
-const ANSWER_FRESH_MS = 300_000;
+const MAX_KEY_FUTURE_MS = 86_400_000;
+const CACHE_SIZE = 10_000;
+const CACHE_TTL_MS = 300_000;
 const USER = /^[\w-]{1,64}$/;
 
 interface OAuthOptions {
@@ -52,42 +52,47 @@ const verifiedToken = z.object({
 });
 
 /** Creates a function that verifies a bearer token and returns the identity. It throws TokenRefused. */
-export function createOAuthProver(options: OAuthOptions): (token: string, keyId: KeyId | undefined) => Promise<Proof> {
+export function createOAuthAuthenticator(
+  options: OAuthOptions,
+): (token: string, keyId: KeyId | undefined) => Promise<VerifiedIdentity> {
   const { url, issuer, usersHost, now } = options;
   const keys = createPublishedKeys(url);
   // Keyed by token hash, so that the cache does not keep usable tokens in memory.
-  const answers = new LRUCache<string, Granted>({ max: ANSWERS_MAX, ttl: ANSWER_FRESH_MS });
-  let asked = 0;
-  const askServer = async (token: string): Promise<Granted> => {
+  const cache = new LRUCache<string, Granted>({ max: CACHE_SIZE, ttl: CACHE_TTL_MS });
+  let inFlight = 0;
+  const verifyRemotely = async (token: string): Promise<Granted> => {
     if (issuer !== undefined)
       throw new TokenRefused('INVALID_CREDENTIALS', {
         reason: 'the accounts service did not issue the token, or does not publish the key that signed it',
       });
     const id = createHash('sha256').update(token).digest('base64');
-    const known = answers.get(id);
+    const known = cache.get(id);
     if (known !== undefined) return known;
-    if (asked >= ASKED_AT_ONCE_MAX)
+    if (inFlight >= MAX_CONCURRENT_VERIFICATIONS)
       throw new TokenRefused('ISSUER_UNAVAILABLE', { reason: 'too many tokens are being verified' });
-    asked += 1;
+    inFlight += 1;
     try {
-      const granted = await askOAuthServer(options, token);
-      answers.set(id, granted);
+      const granted = await callVerifyEndpoint(options, token);
+      cache.set(id, granted);
       return granted;
     } finally {
-      asked -= 1;
+      inFlight -= 1;
     }
   };
   return async (token, keyId) => {
     refuseDeepJwt(token);
-    const granted = (await grantedByJwt(token, { keys, issuer })) ?? (await askServer(token));
+    const granted = (await verifyJwt(token, { keys, issuer })) ?? (await verifyRemotely(token));
     const { user: uid, scopes, generation, keysChangedAt } = granted;
-    const email = USER.test(uid) ? userWithin(scopes, `${uid}@${usersHost}`) : undefined;
+    const email = USER.test(uid) ? userForScopes(scopes, `${uid}@${usersHost}`) : undefined;
     if (email === undefined) throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'the token is not for Sync' });
     if (keyId === undefined) throw new TokenRefused('MISSING_KEY_ID', { reason: 'no X-KeyID' });
-    if (keyId.keysChangedAt > BigInt(now() + KEY_AHEAD_MS_MAX))
+    if (keyId.keysChangedAt > BigInt(now() + MAX_KEY_FUTURE_MS))
       throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'X-KeyID has a time of more than a day in the future' });
     // The client controls X-KeyID, and a future timestamp would lock out clients with the real key.
-    if (keysChangedAt !== undefined && claimedNumber(keysChangedAt, 'INVALID_KEYS_CHANGED_AT') !== keyId.keysChangedAt)
+    if (
+      keysChangedAt !== undefined &&
+      parseNumericClaim(keysChangedAt, 'INVALID_KEYS_CHANGED_AT') !== keyId.keysChangedAt
+    )
       throw new TokenRefused('INVALID_KEYS_CHANGED_AT', {
         reason: 'the time in X-KeyID is not the one in the token: it must be in milliseconds',
       });
@@ -95,20 +100,20 @@ export function createOAuthProver(options: OAuthOptions): (token: string, keyId:
     return {
       ...keyId,
       email,
-      generation: claimedNumber(claimed, 'INVALID_GENERATION'),
+      generation: parseNumericClaim(claimed, 'INVALID_GENERATION'),
       deviceId: undefined,
     };
   };
 }
 
 /** Returns the storage user that the scopes grant access to, or undefined without a Sync scope. */
-function userWithin(scopes: readonly string[], firefoxUser: string): string | undefined {
+function userForScopes(scopes: readonly string[], firefoxUser: string): string | undefined {
   if (scopes.includes(SYNC_SCOPE)) return firefoxUser;
   return scopes.includes(THUNDERBIRD_SYNC_SCOPE) ? thunderbirdUser(firefoxUser) : undefined;
 }
 
 /** @returns undefined if the token is not a JWT or its signing key is not published. */
-async function grantedByJwt(
+async function verifyJwt(
   token: string,
   { keys, issuer }: { readonly keys: JWTVerifyGetKey; readonly issuer: string | undefined },
 ): Promise<Granted | undefined> {
@@ -151,17 +156,17 @@ export function refuseDeepJwt(token: string): void {
 /** Classifies a jose failure as either an invalid token or an unavailable key server. */
 export function refusedJwt(cause: unknown): TokenRefused {
   // jose's generic error means that the key fetch failed. Non-jose errors come from the network.
-  const isTokens =
+  const isInvalidToken =
     cause instanceof errors.JOSEError &&
     !(cause instanceof errors.JWKSTimeout || cause instanceof errors.JWKSInvalid || cause.code === 'ERR_JOSE_GENERIC');
-  return new TokenRefused(isTokens ? 'INVALID_CREDENTIALS' : 'ISSUER_UNAVAILABLE', { cause });
+  return new TokenRefused(isInvalidToken ? 'INVALID_CREDENTIALS' : 'ISSUER_UNAVAILABLE', { cause });
 }
 
-async function askOAuthServer({ url, agent }: OAuthOptions, token: string): Promise<Granted> {
-  const answer = await request(`${url}/v1/verify`, {
+async function callVerifyEndpoint({ url, agent }: OAuthOptions, token: string): Promise<Granted> {
+  const response = await request(`${url}/v1/verify`, {
     method: 'POST',
     dispatcher: agent,
-    signal: AbortSignal.timeout(ASKED_MS_MAX),
+    signal: AbortSignal.timeout(VERIFY_TIMEOUT_MS),
     headers: { 'content-type': 'application/json' },
     body: JSON.stringify({ token }),
   })
@@ -169,9 +174,9 @@ async function askOAuthServer({ url, agent }: OAuthOptions, token: string): Prom
     .catch((cause: unknown) => {
       throw new TokenRefused('ISSUER_UNAVAILABLE', { cause });
     });
-  if (answer.statusCode >= 500)
-    throw new TokenRefused('ISSUER_UNAVAILABLE', { reason: `the OAuth server returned status ${answer.statusCode}` });
-  const verified = answer.statusCode === 200 ? verifiedToken.safeParse(parseJson(answer.text)) : undefined;
+  if (response.statusCode >= 500)
+    throw new TokenRefused('ISSUER_UNAVAILABLE', { reason: `the OAuth server returned status ${response.statusCode}` });
+  const verified = response.statusCode === 200 ? verifiedToken.safeParse(parseJson(response.text)) : undefined;
   if (verified?.success !== true)
     throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'the OAuth server does not know the token' });
   const { user, scope: scopes, generation } = verified.data;

@@ -3,7 +3,7 @@
 import { RETIRED_GENERATION, type UserClaims } from '../../assignments/decide-user.ts';
 import { type TokenErrorCode, TokenRefused } from '../token-errors.ts';
 
-export interface Proof extends UserClaims {
+export interface VerifiedIdentity extends UserClaims {
   readonly email: string;
   /** The id of the requesting device, if the credential includes it. */
   readonly deviceId: string | undefined;
@@ -13,10 +13,10 @@ export interface Proof extends UserClaims {
  * Parses a timestamp or generation claim. Returns 0 if it is absent, and clamps it to the largest storable value.
  * @throws TokenRefused with `refusal` if the value is not a non-negative integer.
  */
-export function claimedNumber(value: unknown, refusal: TokenErrorCode): bigint {
+export function parseNumericClaim(value: unknown, refusal: TokenErrorCode): bigint {
   if (value === undefined) return 0n;
-  const isWhole = typeof value === 'bigint' || (typeof value === 'number' && Number.isInteger(value));
-  if (!isWhole || value < 0)
+  const isInteger = typeof value === 'bigint' || (typeof value === 'number' && Number.isInteger(value));
+  if (!isInteger || value < 0)
     throw new TokenRefused(refusal, { reason: 'a timestamp or generation is not a non-negative integer' });
   const number = BigInt(value);
   return number > RETIRED_GENERATION ? RETIRED_GENERATION : number;
@@ -50,7 +50,7 @@ export function readKeyId(header: string): KeyId {
   if (bytes.length > CLIENT_STATE_BYTES_MAX)
     throw new TokenRefused('MALFORMED_CLIENT_STATE', { reason: 'the hash in X-KeyID is too long' });
   return {
-    keysChangedAt: claimedNumber(BigInt(keysChangedAt), 'INVALID_CREDENTIALS'),
+    keysChangedAt: parseNumericClaim(BigInt(keysChangedAt), 'INVALID_CREDENTIALS'),
     clientState: bytes.toString('hex'),
   };
 }

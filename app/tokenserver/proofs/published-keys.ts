@@ -3,7 +3,7 @@
 import { createRemoteJWKSet, customFetch, type JWTVerifyGetKey } from 'jose';
 import { parseBoundedJson } from '../../platform/json-depth.ts';
 
-const ASKED_MS_MAX = 5000;
+const FETCH_TIMEOUT_MS = 5000;
 /** Bounds how long a withdrawn key is accepted, unless the server is unreachable. */
 const RELOAD_EVERY_MS = 600_000;
 /** Enough for about a hundred RSA keys. */
@@ -16,15 +16,15 @@ const KEYS_BYTES_MAX = 65_536;
  */
 export function createPublishedKeys(oauthUrl: string): JWTVerifyGetKey {
   const keys = createRemoteJWKSet(new URL(`${oauthUrl}/v1/jwks`), {
-    timeoutDuration: ASKED_MS_MAX,
+    timeoutDuration: FETCH_TIMEOUT_MS,
     cacheMaxAge: Number.POSITIVE_INFINITY,
     [customFetch]: fetchBounded,
   });
-  let askedAt = Date.now();
+  let fetchedAt = Date.now();
   return async (header, token) => {
-    if (keys.jwks() !== undefined && Date.now() - askedAt > RELOAD_EVERY_MS) {
+    if (keys.jwks() !== undefined && Date.now() - fetchedAt > RELOAD_EVERY_MS) {
       // Only the request that triggers the reload waits for it. Others use the cached keys.
-      askedAt = Date.now();
+      fetchedAt = Date.now();
       await keys.reload().catch(() => undefined);
     }
     return keys(header, token);

@@ -71,17 +71,17 @@ ${newPasswordFields(texts)}<button type="submit">${texts.reset}</button></form>`
   }),
   verify: (texts, base) => ({
     title: texts.verifyTitle,
-    main: `${pressMain('verify', texts.verifyTitle, texts)}
+    main: `${singleButtonMain('verify', texts.verifyTitle, texts)}
 <form id="contested" hidden><p>${texts.verifyContested}</p>${OWNER}
 ${passwordField(texts)}
 <p class="aside"><a href="${base}/reset_password">${texts.forgotLink}</a></p>
 <button type="submit">${texts.verify}</button></form>`,
   }),
-  unlock: (texts) => ({ title: texts.unlockTitle, main: pressMain('unlock', texts.unlockTitle, texts) }),
+  unlock: (texts) => ({ title: texts.unlockTitle, main: singleButtonMain('unlock', texts.unlockTitle, texts) }),
 };
 
 /** A page with a single button. */
-function pressMain(form: 'verify' | 'unlock', title: string, texts: PageTexts): string {
+function singleButtonMain(form: 'verify' | 'unlock', title: string, texts: PageTexts): string {
   return `<h1>${title}</h1>
 <p>${texts[`${form}Intro`]}</p>
 <form id="${form}"><button type="submit" autofocus>${texts[form]}</button></form>`;

@@ -71,7 +71,7 @@ export function registerPages(
   const prefix = pathPrefixOf(publicUrl);
   const base = `${prefix}/pages`;
   registerAssets(app, { base, pages });
-  const answer = (page: PageName) => async (request: FastifyRequest, reply: FastifyReply) => {
+  const pageHandler = (page: PageName) => async (request: FastifyRequest, reply: FastifyReply) => {
     const language = pageLanguage(request.headers['accept-language']);
     const files = { script: pages.script.name, style: pages.style.name };
     const html = pageHtml({ page, language, publicUrl, redirectDomain, base, ...files });
@@ -87,7 +87,7 @@ export function registerPages(
       })
       .send(html);
   };
-  const account = answer('account');
+  const account = pageHandler('account');
   // Firefox requests the public URL exactly as configured, without a trailing slash.
   const roots = new Set(['/', `${prefix}/`, prefix || '/']);
   for (const root of roots)
@@ -103,7 +103,7 @@ export function registerPages(
   const paths = rootAndPrefix(publicUrl).flatMap((root) => ACCOUNT_PATHS.map((path) => root + path));
   for (const path of new Set(paths)) if (!roots.has(path)) app.get(path, account);
   app.get(base, async (_request, reply) => reply.redirect(`${base}/`, 302));
-  for (const [path, page] of Object.entries(PAGES)) app.get(base + path, answer(page));
+  for (const [path, page] of Object.entries(PAGES)) app.get(base + path, pageHandler(page));
 }
 
 function registerAssets(app: FastifyInstance, { base, pages }: { base: string; pages: BuiltPages }): void {

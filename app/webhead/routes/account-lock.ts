@@ -2,12 +2,12 @@
 
 import * as z from 'zod';
 import { serviceError } from '../../accounts/service-errors.ts';
-import { accountOfAddress } from '../../storage/account-of-address.ts';
+import { findAccountByAddress } from '../../storage/account-of-address.ts';
 import { mailFailedAt, mailFailure } from '../mail-failures.ts';
 import { withPassword } from '../passwords.ts';
-import { defineRoute, nothing, type Route } from '../route.ts';
+import { defineRoute, emptyResponse, type Route } from '../route.ts';
 import type { WebheadService } from '../service.ts';
-import { emailAddress, hex, mailMembers, serviceQuery } from '../values.ts';
+import { emailAddress, hex, mailFields, serviceQuery } from '../values.ts';
 
 const UNAVAILABLE_SECONDS = 30;
 
@@ -24,17 +24,17 @@ function lock(service: WebheadService): Route {
     summary: 'Development only: locks an account.',
     authentication: 'none',
     body: z.object({ email: emailAddress, authPW: hex(64) }),
-    answer: nothing,
+    answer: emptyResponse,
     errors: ['UNKNOWN_ACCOUNT', 'INCORRECT_PASSWORD', 'INCORRECT_EMAIL_CASE', 'TOO_MANY_REQUESTS'],
     handle: async ({ body: { email, authPW }, context, disconnectSignal }) => {
       const signal = disconnectSignal();
       await limiter.check({ action: 'accountLock', clientAddress: context.clientAddress, email });
-      const account = await accountOfAddress(reader, email, context);
+      const account = await findAccountByAddress(reader, email, context);
       if (account !== undefined && account.lockedAt !== null) return {};
-      await withPassword(service, { email, authPW, signal, requester: context }, (evidence) =>
+      await withPassword(service, { email, authPW, signal, requester: context }, (credentials) =>
         writer
-          .lockAccount({ ...evidence, request: context })
-          .then((ended) => (ended.outcome === 'locked' ? { outcome: 'done' } : ended)),
+          .lockAccount({ ...credentials, request: context })
+          .then((result) => (result.outcome === 'locked' ? { outcome: 'done' } : result)),
       );
       return {};
     },
@@ -49,12 +49,12 @@ function resendUnlockCode(service: WebheadService): Route {
     summary: 'Emails the unlock code for a locked account, and reports whether the previous email failed.',
     authentication: 'none',
     query: serviceQuery,
-    body: z.object({ email: emailAddress, ...mailMembers(redirectDomain) }),
+    body: z.object({ email: emailAddress, ...mailFields(redirectDomain) }),
     answer: z.object(mailFailedAt),
     errors: ['UNKNOWN_ACCOUNT', 'ACCOUNT_NOT_LOCKED', 'TOO_MANY_REQUESTS'],
     handle: async ({ body: { email, ...mail }, query, context }) => {
       await limiter.check({ action: 'accountUnlockResendCode', clientAddress: context.clientAddress, email });
-      const account = await accountOfAddress(reader, email, context);
+      const account = await findAccountByAddress(reader, email, context);
       if (account === undefined) throw serviceError('UNKNOWN_ACCOUNT', { extras: { email } });
       const { uid } = account;
       // Read the status before the new email replaces it.
@@ -84,8 +84,8 @@ function unlock({ writer }: WebheadService): Route {
     path: '/v1/account/unlock/verify_code',
     summary: 'Unlocks an account with the emailed code.',
     authentication: 'none',
-    body: z.object({ uid: uidOfMail, code: hex(32) }),
-    answer: nothing,
+    body: z.object({ uid: emailLinkUid, code: hex(32) }),
+    answer: emptyResponse,
     errors: ['UNKNOWN_ACCOUNT', 'INVALID_VERIFICATION_CODE'],
     handle: async ({ body: { uid, code }, context }) => {
       const { outcome } = await writer.unlockAccount({ uid, code, request: context });
@@ -103,7 +103,7 @@ function unlock({ writer }: WebheadService): Route {
 }
 
 /** Links in old emails have shorter uids. These pass validation and are then treated as unknown accounts. */
-export const uidOfMail = z
+export const emailLinkUid = z
   .string()
   .max(32)
   .regex(/^(?:[a-fA-F0-9]{2})+$/)

@@ -6,59 +6,59 @@ import { storedTokenId } from '../../accounts/sealing.ts';
 import { serviceError } from '../../accounts/service-errors.ts';
 import { deriveToken } from '../../accounts/tokens.ts';
 import { isGranted } from '../../oauth/scopes.ts';
-import { accountBeforeSignUp, accountOfAddress } from '../../storage/account-of-address.ts';
+import { accountBeforeSignUp, findAccountByAddress } from '../../storage/account-of-address.ts';
 import type { DeviceDescription } from '../../storage/commands/values.ts';
 import type { AccountKey } from '../../storage/ports.ts';
 import { devicesToNotify, notifyDevices } from '../device-notices.ts';
 import { PASSWORD_ERRORS, stretchNewPassword, withPassword } from '../passwords.ts';
-import { defineRoute, invalidParameter, missingParameter, nothing, type Route } from '../route.ts';
+import { defineRoute, emptyResponse, invalidParameter, missingParameter, type Route } from '../route.ts';
 import type { WebheadService } from '../service.ts';
 import {
   arePushKeysPaired,
-  deviceMembers,
+  deviceFields,
   emailAddress,
   hex,
+  KEY_STRETCHING_V2_FIELDS,
   keysQuery,
-  mailMembers,
+  mailFields,
   reason,
-  STRETCHING_2,
   service as serviceName,
   unsupported,
 } from '../values.ts';
 
-const sessionAnswer = {
+const sessionFields = {
   uid: z.string(),
   sessionToken: z.string(),
   authAt: z.int(),
   keyFetchToken: z.string().optional(),
 };
 /** Fields that newer clients read. */
-const verificationAnswer = {
+const verificationFields = {
   verificationMethod: z.literal('email').optional(),
   verificationReason: z.literal('signup').optional(),
 };
 /** The device as the client described it, with its new id. */
-const deviceAnswer = z.looseObject({ id: z.string(), createdAt: z.int().describe('ms') }).optional();
+const deviceResponse = z.looseObject({ id: z.string(), createdAt: z.int().describe('ms') }).optional();
 const unverified = { verificationMethod: 'email', verificationReason: 'signup' } as const;
 
 /** The schema of the device sent with a sign-up or login. */
-function bringsDevice({ development }: WebheadService) {
-  const { capabilities, ...members } = deviceMembers(development);
+function deviceInputSchema({ development }: WebheadService) {
+  const { capabilities, ...fields } = deviceFields(development);
   return z.object({
     id: hex(32).optional(),
-    ...z.object(members).partial().shape,
+    ...z.object(fields).partial().shape,
     capabilities: capabilities.optional(),
   });
 }
 
-type BroughtDevice = z.infer<ReturnType<typeof bringsDevice>>;
+type DeviceInput = z.infer<ReturnType<typeof deviceInputSchema>>;
 
 /** Converts a device from the API format to the dbwriter's. */
 export function describeDevice({
   capabilities: _ignored,
   availableCommands,
   ...device
-}: BroughtDevice): DeviceDescription {
+}: DeviceInput): DeviceDescription {
   return {
     ...device,
     ...(availableCommands === undefined ? {} : { availableCommands: JSON.stringify(availableCommands) }),
@@ -103,17 +103,17 @@ function createAccount(service: WebheadService): Route {
       // Skipping email verification is allowed only in development.
       preVerified: development ? z.boolean().optional() : z.never().optional(),
       preVerifyToken: z.string().max(2048).optional(),
-      ...mailMembers(service.redirectDomain),
-      device: bringsDevice(service).required({ name: true, type: true }).optional(),
-      ...unsupported(...STRETCHING_2, 'wrapKb'),
+      ...mailFields(service.redirectDomain),
+      device: deviceInputSchema(service).required({ name: true, type: true }).optional(),
+      ...unsupported(...KEY_STRETCHING_V2_FIELDS, 'wrapKb'),
     }),
-    answer: z.object({ ...sessionAnswer, ...verificationAnswer, device: deviceAnswer }),
+    answer: z.object({ ...sessionFields, ...verificationFields, device: deviceResponse }),
     errors: ['ACCOUNT_EXISTS', 'INVALID_VERIFICATION_CODE', 'TOO_MANY_REQUESTS'],
     handle: async ({ body, query, context, disconnectSignal }) => {
       const signal = disconnectSignal();
       const { email, authPW, device, preVerified = false, redirectTo: redirect, resume: resumed } = body;
       const backDated = backDatedSession(query._createdAt, now());
-      const brought = broughtDevice(device);
+      const deviceInput = deviceCommandInput(device);
       await limiter.check({ action: 'accountCreate', clientAddress: context.clientAddress, email });
       const holder = await accountBeforeSignUp(service.reader, email, context);
       if (holder?.verified === true) throw serviceError('ACCOUNT_EXISTS', { extras: { email } });
@@ -126,7 +126,7 @@ function createAccount(service: WebheadService): Route {
         mail: { service: body.service ?? query.service, redirectTo: redirect, resume: resumed },
         request: context,
         ...backDated,
-        ...brought,
+        ...deviceInput,
       });
       if (created.outcome === 'email-taken') throw serviceError('ACCOUNT_EXISTS', { extras: { email } });
       const { uid, verified, session } = created;
@@ -148,7 +148,7 @@ function backDatedSession(sessionCreatedAt: number | undefined, now: number): { 
   return { sessionCreatedAt };
 }
 
-function broughtDevice(device: BroughtDevice | undefined): { device?: DeviceDescription } {
+function deviceCommandInput(device: DeviceInput | undefined): { device?: DeviceDescription } {
   if (device === undefined) return {};
   if (!arePushKeysPaired(device)) throw missingParameter('pushAuthKey');
   return { device: describeDevice(device) };
@@ -160,8 +160,8 @@ function broughtDevice(device: BroughtDevice | undefined): { device?: DeviceDesc
  */
 async function storedDevice(
   { reader, log }: WebheadService,
-  { account, device, sessionToken }: { account: AccountKey; device: BroughtDevice | undefined; sessionToken: string },
-): Promise<{ device?: BroughtDevice & { id: string; createdAt: number } }> {
+  { account, device, sessionToken }: { account: AccountKey; device: DeviceInput | undefined; sessionToken: string },
+): Promise<{ device?: DeviceInput & { id: string; createdAt: number } }> {
   if (device === undefined) return {};
   const storedId = storedSessionId({ sessionToken });
   const devices = await reader.devicesOf(account).catch((error: unknown) => {
@@ -190,26 +190,26 @@ function login(service: WebheadService): Route {
       originalLoginEmail: emailAddress.optional(),
       service: serviceName.optional(),
       reason: reason.optional(),
-      device: bringsDevice(service).optional(),
+      device: deviceInputSchema(service).optional(),
     }),
-    answer: z.object({ ...sessionAnswer, ...verificationAnswer, verified: z.boolean(), device: deviceAnswer }),
+    answer: z.object({ ...sessionFields, ...verificationFields, verified: z.boolean(), device: deviceResponse }),
     errors: [...PASSWORD_ERRORS, 'LOGIN_WITH_OTHER_EMAIL', 'TOO_MANY_REQUESTS'],
     handle: async ({ body, query, context, disconnectSignal }) => {
       const signal = disconnectSignal();
       const { email, authPW, originalLoginEmail: typedEmail, device } = body;
-      const brought = broughtDevice(device);
+      const deviceInput = deviceCommandInput(device);
       await limiter.check({ action: 'accountLogin', clientAddress: context.clientAddress, email });
       const { ended, account } = await withPassword(
         service,
         { email, authPW, typedEmail, signal, requester: context },
-        (evidence) =>
+        (credentials) =>
           writer.login({
-            ...evidence,
+            ...credentials,
             wantsKeys: query.keys,
             request: context,
             service: body.service ?? query.service,
             reason: body.reason,
-            ...brought,
+            ...deviceInput,
           }),
       );
       const { verified, session } = ended;
@@ -258,7 +258,7 @@ function statusByEmail({ reader, limiter }: WebheadService): Route {
     errors: ['TOO_MANY_REQUESTS'],
     handle: async ({ body, context }) => {
       await limiter.check({ action: 'accountStatusCheck', clientAddress: context.clientAddress, email: body.email });
-      return { exists: (await accountOfAddress(reader, body.email, context)) !== undefined };
+      return { exists: (await findAccountByAddress(reader, body.email, context)) !== undefined };
     },
   });
 }
@@ -274,7 +274,7 @@ function profile(): Route {
     errors: [],
     handle: async ({ live }) => {
       const { email, locale } = live.account;
-      const mayShow = (member: string) => !('scopes' in live) || isGranted(`profile:${member}`, live.scopes);
+      const mayShow = (field: string) => !('scopes' in live) || isGranted(`profile:${field}`, live.scopes);
       return {
         ...(mayShow('email') ? { email } : {}),
         ...(locale !== null && mayShow('locale') ? { locale } : {}),
@@ -290,20 +290,20 @@ function destroyAccount(service: WebheadService): Route {
     summary: 'Deletes an account and all its data.',
     authentication: 'optionalSessionToken',
     body: z.object({ email: emailAddress, authPW: hex(64) }),
-    answer: nothing,
+    answer: emptyResponse,
     errors: [...PASSWORD_ERRORS, 'TOO_MANY_REQUESTS', 'UNVERIFIED_ACCOUNT'],
     handle: async ({ live, body: { email, authPW }, context, disconnectSignal }) => {
       const signal = disconnectSignal();
       await service.limiter.check({ action: 'accountDestroy', clientAddress: context.clientAddress, email });
-      await withPassword(service, { email, authPW, signal, requester: context }, async (evidence, account) => {
+      await withPassword(service, { email, authPW, signal, requester: context }, async (credentials, account) => {
         const devices = devicesToNotify(service, account);
-        const ended = await service.writer.destroyAccount({ ...evidence, request: context });
+        const ended = await service.writer.destroyAccount({ ...credentials, request: context });
         if (ended.outcome === 'contested')
           throw serviceError('UNVERIFIED_ACCOUNT', {
             message: 'This address was signed up more than once: verify it before you delete the account',
           });
-        const news = { event: 'account_destroyed', data: { uid: account.uid }, by: live?.token.storedId } as const;
-        if (ended.outcome === 'destroyed') notifyDevices(service, devices, news);
+        const notice = { event: 'account_destroyed', data: { uid: account.uid }, by: live?.token.storedId } as const;
+        if (ended.outcome === 'destroyed') notifyDevices(service, devices, notice);
         return ended;
       });
       return {};

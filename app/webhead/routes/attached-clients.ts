@@ -8,13 +8,13 @@ import type { OAuthClients } from '../../oauth/clients.ts';
 import { attachedEntries } from '../../oauth/holders.ts';
 import { liveCredential } from '../../storage/live-tokens.ts';
 import type { DeviceRecord, SessionRecord } from '../../storage/records.ts';
-import { defineRoute, nothing, type Route } from '../route.ts';
+import { defineRoute, emptyResponse, type Route } from '../route.ts';
 import type { WebheadService } from '../service.ts';
 import { withSignOutNotices } from '../sign-out-notices.ts';
 import { hex } from '../values.ts';
 
 export function attachedClientRoutes(service: WebheadService): readonly Route[] {
-  return [listClients(service), endClient(service), endOtherClients(service)];
+  return [listClients(service), destroyClient(service), endOtherClients(service)];
 }
 
 const attachedClient = z.object({
@@ -97,7 +97,7 @@ function describeEntry(
   };
 }
 
-function endClient(service: WebheadService): Route {
+function destroyClient(service: WebheadService): Route {
   const id = hex(64).nullish();
   return defineRoute({
     method: 'POST',
@@ -111,7 +111,7 @@ function endClient(service: WebheadService): Route {
         path: ['sessionTokenId'],
         error: 'one of the two ids',
       }),
-    answer: nothing,
+    answer: emptyResponse,
     errors: ['INVALID_PARAMETER'],
     handle: ({ live, body: { sessionTokenId, refreshTokenId }, proof, context }) =>
       withSignOutNotices(service, live, async () => {
@@ -133,7 +133,7 @@ function endOtherClients(service: WebheadService): Route {
     path: '/v1/account/attached_client/destroy_others',
     summary: 'Signs out every attached client except the current one.',
     authentication: 'sessionToken',
-    answer: nothing,
+    answer: emptyResponse,
     errors: [],
     handle: async ({ live, proof, context }) => {
       const { outcome } = await withSignOutNotices(service, live, () =>

@@ -7,7 +7,7 @@ import { userKeyed } from '../../platform/user-keyed.ts';
 import { DEVICE_COMMAND_CHARACTERS_MAX } from '../../storage/commands/session-commands.ts';
 import { DEVICE_COMMANDS_MAX } from '../../storage/ports.ts';
 import { liveDevices } from '../device-notices.ts';
-import { defineRoute, invalidParameter, nothing, type Route } from '../route.ts';
+import { defineRoute, emptyResponse, invalidParameter, type Route } from '../route.ts';
 import type { WebheadService } from '../service.ts';
 import { hex } from '../values.ts';
 
@@ -32,7 +32,7 @@ function sendCommand(service: WebheadService): Route {
       command: z.string().min(1).max(255),
       payload: userKeyed(z.string(), z.unknown()).describe('encrypted by the sender'),
     }),
-    answer: nothing,
+    answer: emptyResponse,
     errors: [
       'UNVERIFIED_ACCOUNT',
       'UNKNOWN_DEVICE',

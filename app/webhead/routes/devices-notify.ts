@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import { serviceError } from '../../accounts/service-errors.ts';
 import { liveDevices } from '../device-notices.ts';
-import { defineRoute, nothing, type Route } from '../route.ts';
+import { defineRoute, emptyResponse, type Route } from '../route.ts';
 import type { WebheadService } from '../service.ts';
 import { hex } from '../values.ts';
 
@@ -50,7 +50,7 @@ export function notifyRoute(service: WebheadService): Route {
       payload: pushPayload,
       TTL: z.int().min(0).max(TTL_SECONDS_MAX).optional(),
     }),
-    answer: nothing,
+    answer: emptyResponse,
     errors: ['UNVERIFIED_ACCOUNT', 'TOO_MANY_REQUESTS'],
     handle: async ({ live: { token, account }, body, context: { clientAddress } }) => {
       const { to, excluded = [], payload, TTL: ttlSeconds = 0 } = body;

@@ -2,14 +2,14 @@
 
 import * as z from 'zod';
 import { serviceError } from '../../accounts/service-errors.ts';
-import { knownProgram } from '../../accounts/user-agent.ts';
+import { parseUserAgent } from '../../accounts/user-agent.ts';
 import type { LiveToken } from '../../storage/live-tokens.ts';
 import type { DeviceRecord, SessionRecord } from '../../storage/records.ts';
 import { devicesToNotify, liveDevices, notifyDevices } from '../device-notices.ts';
-import { defineRoute, missingParameter, nothing, type Route } from '../route.ts';
+import { defineRoute, emptyResponse, missingParameter, type Route } from '../route.ts';
 import type { WebheadService } from '../service.ts';
 import { withSignOutNotices } from '../sign-out-notices.ts';
-import { arePushKeysPaired, deviceMembers, hex } from '../values.ts';
+import { arePushKeysPaired, deviceFields, hex } from '../values.ts';
 import { describeDevice } from './account.ts';
 import { notifyRoute } from './devices-notify.ts';
 
@@ -29,26 +29,26 @@ function putDevice(service: WebheadService): Route {
     errors: ['UNKNOWN_DEVICE', 'SESSION_HAS_DEVICE', 'REQUEST_BLOCKED'],
     handle: async ({ live, body, proof, context }) => {
       // A phone that has signed in again assumes that its device still exists, and sends only what changed.
-      const isFirstOfPhone =
+      const isNewMobileDevice =
         live.token.clientId !== null && (body.id ?? live.token.deviceId) === null && Object.keys(body).length > 0;
-      const given = isFirstOfPhone ? { ...body, name: body.name ?? null, type: body.type ?? null } : body;
-      const said = fillCleared(given, { clientName: clients.get(live.token.clientId ?? '')?.name, ...context });
-      const device = { ...said, id: body.id ?? ownDeviceOf(live.token) };
+      const given = isNewMobileDevice ? { ...body, name: body.name ?? null, type: body.type ?? null } : body;
+      const submitted = fillCleared(given, { clientName: clients.get(live.token.clientId ?? '')?.name, ...context });
+      const device = { ...submitted, id: body.id ?? ownDeviceOf(live.token) };
       checkDevice(device);
       const put = await writer.putDevice({ proof, device: describeDevice(device), request: context });
       switch (put.outcome) {
         case 'registered': {
-          const data = { deviceName: said.name ?? '' };
+          const data = { deviceName: submitted.name ?? '' };
           const { account, token } = live;
           notifyDevices(service, devicesToNotify(service, account), {
             event: 'device_connected',
             data,
             by: token.storedId,
           });
-          return { ...(await restOfDevice(service, live, put)), ...said, id: put.id, createdAt: put.createdAt };
+          return { ...(await restOfDevice(service, live, put)), ...submitted, id: put.id, createdAt: put.createdAt };
         }
         case 'updated':
-          return { ...(await restOfDevice(service, live, put)), ...said, id: put.id };
+          return { ...(await restOfDevice(service, live, put)), ...submitted, id: put.id };
         case 'unknown-device':
           throw serviceError('UNKNOWN_DEVICE');
         case 'session-has-device':
@@ -64,10 +64,10 @@ function putDevice(service: WebheadService): Route {
 
 /** Mobile clients send null to clear a field. */
 function deviceSchema(development: boolean) {
-  const members = deviceMembers(development);
-  const { name, type, availableCommands } = members;
+  const fields = deviceFields(development);
+  const { name, type, availableCommands } = fields;
   return {
-    ...z.object(members).partial().shape,
+    ...z.object(fields).partial().shape,
     name: name.nullish(),
     type: type.nullish(),
     availableCommands: availableCommands.nullish(),
@@ -79,13 +79,13 @@ function deviceSchema(development: boolean) {
  * User-Agent.
  */
 function fillCleared(
-  { name, type, availableCommands, ...said }: z.infer<z.ZodObject<ReturnType<typeof deviceSchema>>>,
+  { name, type, availableCommands, ...submitted }: z.infer<z.ZodObject<ReturnType<typeof deviceSchema>>>,
   { clientName, userAgent }: { readonly clientName: string | undefined; readonly userAgent: string | null },
 ) {
-  const { program, system } = knownProgram(userAgent ?? '');
+  const { program, system } = parseUserAgent(userAgent ?? '');
   const known = [program, system].filter((part) => part !== undefined).join(', ');
   return {
-    ...said,
+    ...submitted,
     ...(name === undefined ? {} : { name: name ?? clientName ?? (known || 'Unnamed') }),
     ...(type === undefined ? {} : { type: type ?? (clientName === undefined ? 'desktop' : 'mobile') }),
     ...(availableCommands === undefined ? {} : { availableCommands: availableCommands ?? {} }),
@@ -98,10 +98,10 @@ function ownDeviceOf({ clientId, deviceId }: SessionRecord): string | undefined 
 }
 
 /** @throws ServiceError naming the missing field */
-function checkDevice({ id, ...members }: Parameters<typeof describeDevice>[0]): void {
-  if (id === undefined && (members.name === undefined || members.type === undefined)) throw missingParameter('id');
-  if (id !== undefined && Object.values(members).every((value) => value === undefined)) throw missingParameter('value');
-  if (!arePushKeysPaired(members)) throw missingParameter('pushAuthKey');
+function checkDevice({ id, ...fields }: Parameters<typeof describeDevice>[0]): void {
+  if (id === undefined && (fields.name === undefined || fields.type === undefined)) throw missingParameter('id');
+  if (id !== undefined && Object.values(fields).every((value) => value === undefined)) throw missingParameter('value');
+  if (!arePushKeysPaired(fields)) throw missingParameter('pushAuthKey');
 }
 
 /** Browsers that use a refresh token need the complete device in the response, not only the fields that they sent. */
@@ -112,7 +112,7 @@ async function restOfDevice(
 ): Promise<object> {
   if (token.clientId === null) return {};
   const found = (await liveDevices(service, account)).find(({ device }) => device.id === id);
-  return found === undefined ? UNSAID : deviceAnswer(found.device);
+  return found === undefined ? DEVICE_DEFAULTS : deviceResponse(found.device);
 }
 
 function listDevices(service: WebheadService): Route {
@@ -136,7 +136,7 @@ function listDevices(service: WebheadService): Route {
     handle: async ({ live: { token, account }, query: { filterIdleDevicesTimestamp: usedSince = 0 } }) =>
       (await liveDevices(service, account))
         .map(({ device, lastAccessAt }) => ({
-          ...deviceAnswer(device),
+          ...deviceResponse(device),
           isCurrentDevice: device.sessionStoredId === token.storedId,
           lastAccessTime: lastAccessAt,
           // There is no IP geolocation, but mobile clients reject a device without this field.
@@ -147,11 +147,11 @@ function listDevices(service: WebheadService): Route {
 }
 
 /** Mobile clients reject a device without these fields. Push endpoint expiry is not tracked. */
-const UNSAID = { availableCommands: {}, pushEndpointExpired: false };
+const DEVICE_DEFAULTS = { availableCommands: {}, pushEndpointExpired: false };
 
-function deviceAnswer({ id, name, type, pushCallback, pushPublicKey, pushAuthKey, availableCommands }: DeviceRecord) {
+function deviceResponse({ id, name, type, pushCallback, pushPublicKey, pushAuthKey, availableCommands }: DeviceRecord) {
   return {
-    ...UNSAID,
+    ...DEVICE_DEFAULTS,
     ...{ id, name, type, pushCallback, pushPublicKey },
     ...(pushAuthKey === null ? {} : { pushAuthKey }),
     ...(availableCommands === null ? {} : { availableCommands: JSON.parse(availableCommands) as object }),
@@ -165,7 +165,7 @@ function destroyDevice(service: WebheadService): Route {
     summary: 'Removes a device, revoking its sessions, refresh tokens and all credentials issued from them.',
     authentication: 'sessionOrRefreshToken',
     body: z.object({ id: hex(32) }),
-    answer: nothing,
+    answer: emptyResponse,
     errors: ['UNKNOWN_DEVICE'],
     handle: async ({ live, body: { id }, proof, context }) => {
       const { outcome } = await withSignOutNotices(service, live, () =>

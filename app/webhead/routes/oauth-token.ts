@@ -6,7 +6,7 @@ import { serviceError } from '../../accounts/service-errors.ts';
 import { deriveToken, storedBearerId, TOKEN_BYTES } from '../../accounts/tokens.ts';
 import { ACCESS_TOKEN_SECONDS_MAX } from '../../oauth/access-token.ts';
 import { decideScope, remainingScope, scopeWithin } from '../../oauth/authorization.ts';
-import { parseStoredGrant, refreshTokenOf, refusalOfRedemption } from '../../oauth/authorization-code.ts';
+import { checkRedemption, parseStoredGrant, refreshTokenOf } from '../../oauth/authorization-code.ts';
 import { requestedScope } from '../../oauth/clients.ts';
 import { parseScopes, SYNC_SCOPES } from '../../oauth/scopes.ts';
 import type { HawkProof, RequestContext } from '../../storage/commands/values.ts';
@@ -123,7 +123,7 @@ async function redeemCode(service: WebheadService, { body, session, context }: R
   const found = liveOneTimeToken(stored, { now: now() });
   if (found === undefined) throw serviceError('UNKNOWN_AUTHORIZATION_CODE');
   const grant = parseStoredGrant(found.token.payload);
-  const refusal = refusalOfRedemption(grant, redeemer);
+  const refusal = checkRedemption(grant, redeemer);
   if (refusal !== undefined) throw serviceError(REFUSED[refusal]);
   const sign = (sessionStoredId: string) =>
     signAccess(service, {

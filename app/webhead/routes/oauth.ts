@@ -9,7 +9,7 @@ import { requestedScope } from '../../oauth/clients.ts';
 import { parseScopes, SYNC_SCOPES } from '../../oauth/scopes.ts';
 import { liveRefreshToken } from '../../storage/live-tokens.ts';
 import { jsonWebKeySet } from '../access-tokens.ts';
-import { defineRoute, nothing, type Route } from '../route.ts';
+import { defineRoute, emptyResponse, type Route } from '../route.ts';
 import type { WebheadService } from '../service.ts';
 import { base64url, hex, unsupported } from '../values.ts';
 import { oauthTokenRoute } from './oauth-token.ts';
@@ -18,13 +18,13 @@ import { oauthTokenRoute } from './oauth-token.ts';
  * Routes are served under both prefixes. Browsers use the accounts API's paths, and relying services use those of a
  * standalone OAuth server.
  */
-const BELOW = ['/v1/oauth', '/v1'] as const;
+const BASE_PATHS = ['/v1/oauth', '/v1'] as const;
 
 const NO_ROTATION = '00'.repeat(32);
 
 export function oauthRoutes(service: WebheadService): readonly Route[] {
   return [
-    ...BELOW.flatMap((base) => [
+    ...BASE_PATHS.flatMap((base) => [
       authorize(service, `${base}/authorization`),
       oauthTokenRoute(service, `${base}/token`),
       destroyToken(service, `${base}/destroy`),
@@ -122,7 +122,7 @@ function destroyToken({ writer }: WebheadService, path: string): Route {
     authentication: 'none',
     takesForms: true,
     body: z.object({ token, refresh_token: token, access_token: token, ...unsupported('refresh_token_id') }),
-    answer: nothing,
+    answer: emptyResponse,
     errors: [],
     handle: async ({ body, context }) => {
       const given = (body.refresh_token ?? body.token ?? '').toLowerCase();
@@ -207,8 +207,8 @@ function scopedKeyData({ clients }: WebheadService): Route {
       if (decided.refusal !== undefined) throw serviceError(decided.refusal);
       if (!account.verified) throw serviceError('UNVERIFIED_ACCOUNT');
       const keyed = (parseScopes(decided.scope) ?? []).filter((one) => SYNC_SCOPES.includes(one));
-      const made = { keyRotationSecret: NO_ROTATION, keyRotationTimestamp: account.keysChangedAt };
-      return Object.fromEntries(keyed.map((identifier) => [identifier, { identifier, ...made }]));
+      const rotation = { keyRotationSecret: NO_ROTATION, keyRotationTimestamp: account.keysChangedAt };
+      return Object.fromEntries(keyed.map((identifier) => [identifier, { identifier, ...rotation }]));
     },
   });
 }

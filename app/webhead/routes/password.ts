@@ -5,20 +5,28 @@ import { normalizeEmail } from '../../accounts/email-address.ts';
 import { ttlSeconds } from '../../accounts/lifetimes.ts';
 import { storedTokenId } from '../../accounts/sealing.ts';
 import { serviceError } from '../../accounts/service-errors.ts';
-import { accountOfAddress } from '../../storage/account-of-address.ts';
+import { findAccountByAddress } from '../../storage/account-of-address.ts';
 import type { CommandOutcome } from '../../storage/commands/table.ts';
 import { devicesToNotify, notifyDevices } from '../device-notices.ts';
 import { mailFailedAt, mailFailure } from '../mail-failures.ts';
 import { PASSWORD_ERRORS, stretchNewPassword, withPassword } from '../passwords.ts';
 import { defineRoute, invalidParameter, missingParameter, type Route } from '../route.ts';
 import type { WebheadService } from '../service.ts';
-import { emailAddress, hex, keysQuery, mailMembers, STRETCHING_2, serviceQuery, unsupported } from '../values.ts';
+import {
+  emailAddress,
+  hex,
+  KEY_STRETCHING_V2_FIELDS,
+  keysQuery,
+  mailFields,
+  serviceQuery,
+  unsupported,
+} from '../values.ts';
 
 /** The length of the emailed code, before hex encoding. */
 const CODE_BYTES = 16;
 const UNAVAILABLE_SECONDS = 30;
 
-const passwordSetAnswer = z.object({
+const passwordSetResponse = z.object({
   uid: z.string().optional(),
   sessionToken: z.string().optional(),
   verified: z.boolean().optional(),
@@ -32,7 +40,7 @@ const saltingEmail = emailAddress
     'The address as typed, which was used to derive authPW. Sign-in with that spelling works even if this is omitted.',
   );
 
-const forgotAnswer = {
+const forgotResponse = {
   passwordForgotToken: z.string(),
   ttl: z.int().nonnegative(),
   codeLength: z.int(),
@@ -67,7 +75,7 @@ function startChange(service: WebheadService): Route {
       const { ended } = await withPassword(
         service,
         { email, authPW: oldAuthPW, signal, requester: context },
-        (evidence) => service.writer.startPasswordChange({ ...evidence, request: context }),
+        (credentials) => service.writer.startPasswordChange({ ...credentials, request: context }),
       );
       const { keyFetchToken, passwordChangeToken, verified } = ended;
       return { keyFetchToken, passwordChangeToken, verified };
@@ -88,9 +96,9 @@ function finishChange(service: WebheadService): Route {
       wrapKb: hex(64),
       sessionToken: hex(64).optional(),
       email: saltingEmail,
-      ...unsupported(...STRETCHING_2),
+      ...unsupported(...KEY_STRETCHING_V2_FIELDS),
     }),
-    answer: passwordSetAnswer,
+    answer: passwordSetResponse,
     errors: ['TOO_MANY_REQUESTS'],
     handle: async ({ live: { account }, body, query, proof, context, disconnectSignal }) => {
       const signal = disconnectSignal();
@@ -129,9 +137,9 @@ function resetAccount(service: WebheadService): Route {
       sessionToken: z.boolean().optional(),
       email: saltingEmail,
       // Recovery keys, which preserve kB across a reset, are not supported.
-      ...unsupported(...STRETCHING_2, 'wrapKb', 'recoveryKeyId'),
+      ...unsupported(...KEY_STRETCHING_V2_FIELDS, 'wrapKb', 'recoveryKeyId'),
     }),
-    answer: passwordSetAnswer,
+    answer: passwordSetResponse,
     errors: ['TOO_MANY_REQUESTS'],
     handle: async ({ live: { account }, body, query, proof, context, disconnectSignal }) => {
       const signal = disconnectSignal();
@@ -154,7 +162,7 @@ function refuseOtherEmail(account: { readonly email: string }, typedEmail: strin
     throw invalidParameter('email');
 }
 
-function passwordSetBody(set: CommandOutcome<'resetAccount'>): z.infer<typeof passwordSetAnswer> {
+function passwordSetBody(set: CommandOutcome<'resetAccount'>): z.infer<typeof passwordSetResponse> {
   if (set.outcome === 'invalid-token') throw serviceError('INVALID_TOKEN');
   const { uid, verified, session } = set;
   return session === undefined ? {} : { uid, verified, ...session };
@@ -168,13 +176,13 @@ function sendForgotCode(service: WebheadService): Route {
     summary: 'Emails a password reset code, and reports whether the previous email failed.',
     authentication: 'none',
     query: serviceQuery,
-    body: z.object({ email: emailAddress, ...mailMembers(service.redirectDomain) }),
-    answer: z.object(forgotAnswer),
+    body: z.object({ email: emailAddress, ...mailFields(service.redirectDomain) }),
+    answer: z.object(forgotResponse),
     errors: ['UNKNOWN_ACCOUNT', 'TOO_MANY_REQUESTS'],
     handle: async ({ body: { email, ...mail }, query, context }) => {
       await limiter.check({ action: 'passwordForgotSendCode', clientAddress: context.clientAddress, email });
       // Look up the account first, so that unknown addresses cost no write.
-      const account = await accountOfAddress(reader, email, context);
+      const account = await findAccountByAddress(reader, email, context);
       if (account === undefined) throw serviceError('UNKNOWN_ACCOUNT', { extras: { email } });
       // Read the status before the new email replaces it.
       const lastFailure = await mailFailure(service, { uid: account.uid, kind: 'reset-password' });
@@ -202,8 +210,8 @@ function resendForgotCode(service: WebheadService): Route {
       'Resends the code, or issues a new token and code after 30 minutes. Reports whether the previous email failed.',
     authentication: 'passwordForgotToken',
     query: serviceQuery,
-    body: z.object({ email: emailAddress.optional(), ...mailMembers(service.redirectDomain) }),
-    answer: z.object(forgotAnswer),
+    body: z.object({ email: emailAddress.optional(), ...mailFields(service.redirectDomain) }),
+    answer: z.object(forgotResponse),
     errors: ['TOO_MANY_REQUESTS'],
     handle: async ({ live: { account }, body: { email: _same, ...mail }, query, proof, context }) => {
       const { clientAddress } = context;

@@ -3,10 +3,10 @@
 import * as z from 'zod';
 import { serviceError } from '../../accounts/service-errors.ts';
 import { mailFailedAt, mailFailure } from '../mail-failures.ts';
-import { defineRoute, nothing, type Route } from '../route.ts';
+import { defineRoute, emptyResponse, type Route } from '../route.ts';
 import type { WebheadService } from '../service.ts';
-import { hex, mailMembers, serviceQuery } from '../values.ts';
-import { uidOfMail } from './account-lock.ts';
+import { hex, mailFields, serviceQuery } from '../values.ts';
+import { emailLinkUid } from './account-lock.ts';
 
 const UNAVAILABLE_SECONDS = 30;
 
@@ -47,7 +47,7 @@ function resendCode(service: WebheadService): Route {
       'Resends the verification code if the address is unverified, and reports whether the previous email failed.',
     authentication: 'sessionToken',
     query: serviceQuery,
-    body: z.object(mailMembers(redirectDomain)),
+    body: z.object(mailFields(redirectDomain)),
     answer: z.object(mailFailedAt),
     errors: ['TOO_MANY_REQUESTS'],
     handle: async ({ live: { account }, proof, body, query, context }) => {
@@ -78,8 +78,8 @@ function verifyCode({ reader, writer, push, log }: WebheadService): Route {
       'Verifies the address with the emailed code. If the address was signed up with several passwords, a session is also required: without one, error 105 includes `sessionRequired` and `email`.',
     authentication: 'optionalSessionToken',
     ignoresInvalidToken: true,
-    body: z.object({ uid: uidOfMail, code: hex(32) }),
-    answer: nothing,
+    body: z.object({ uid: emailLinkUid, code: hex(32) }),
+    answer: emptyResponse,
     errors: ['UNKNOWN_ACCOUNT', 'INVALID_VERIFICATION_CODE'],
     handle: async ({ live, proof, body: { uid, code }, context }) => {
       const result = await writer.verifyEmail({ uid, code, ...(live && { proof }), request: context });

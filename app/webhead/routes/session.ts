@@ -2,13 +2,13 @@
 
 import * as z from 'zod';
 import { serviceError } from '../../accounts/service-errors.ts';
-import { clientPublicKey, missingKeyMember } from '../../browserid/public-key.ts';
-import { defineRoute, invalidParameter, missingParameter, nothing, type Route } from '../route.ts';
+import { clientPublicKey, missingKeyField } from '../../browserid/public-key.ts';
+import { defineRoute, emptyResponse, invalidParameter, missingParameter, type Route } from '../route.ts';
 import type { WebheadService } from '../service.ts';
 import { withSignOutNotices } from '../sign-out-notices.ts';
 import { duration, hex, service as serviceName } from '../values.ts';
 
-const CERTIFICATE_MS_MAX = 86_400_000;
+const MAX_CERTIFICATE_LIFETIME_MS = 86_400_000;
 
 export function sessionRoutes(service: WebheadService): readonly Route[] {
   return [sessionStatus(), destroySession(service), fetchKeys(service), signCertificate(service)];
@@ -37,7 +37,7 @@ function destroySession(service: WebheadService): Route {
       'Revokes only this session. With the token id of another session of the account, signs out that client instead.',
     authentication: 'sessionToken',
     body: z.object({ customSessionToken: hex(64).optional() }),
-    answer: nothing,
+    answer: emptyResponse,
     errors: [],
     handle: async ({ live, proof, body: { customSessionToken: otherTokenId }, context }) => {
       const { outcome } = await withSignOutNotices(service, live, () =>
@@ -81,19 +81,19 @@ function signCertificate({ keysigner, toucher }: WebheadService): Route {
     authentication: 'sessionToken',
     signedPayload: true,
     query: z.object({ service: serviceName.optional() }),
-    body: z.object({ publicKey: clientPublicKey, duration: duration(CERTIFICATE_MS_MAX) }),
+    body: z.object({ publicKey: clientPublicKey, duration: duration(MAX_CERTIFICATE_LIFETIME_MS) }),
     answer: z.object({ cert: z.string() }),
     errors: ['UNVERIFIED_ACCOUNT', 'TOO_MANY_REQUESTS'],
     handle: async ({ live, body: { publicKey, duration: durationMs }, proof, context, headers, setHeader }) => {
       const { token, account } = live;
       if (!account.verified) throw serviceError('UNVERIFIED_ACCOUNT');
-      const missing = missingKeyMember(publicKey);
+      const missing = missingKeyField(publicKey);
       if (missing !== undefined) throw missingParameter(missing);
       // Certificates are used only with token servers, so this counts as Sync activity.
       toucher.touch({ token, account, proof, context, isForSync: true });
       const { uid, email, generation, keysChangedAt } = account;
       const lastAuthAt = Math.floor(token.createdAt / 1000);
-      const asked = {
+      const certificateRequest = {
         uid,
         email,
         generation,
@@ -103,7 +103,7 @@ function signCertificate({ keysigner, toucher }: WebheadService): Route {
         publicKey,
         durationMs,
       };
-      const signed = await keysigner.signCertificate(asked, { isTimed: headers['x-timing'] === 'hop' });
+      const signed = await keysigner.signCertificate(certificateRequest, { isTimed: headers['x-timing'] === 'hop' });
       switch (signed.outcome) {
         case 'signed':
           // For load tests: reports network and load balancer latency between webhead and keysigner, excluding signing

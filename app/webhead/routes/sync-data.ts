@@ -51,8 +51,8 @@ function destroy(service: WebheadService): Route {
       const signal = disconnectSignal();
       // Shares the account deletion limit, since both are rare manual actions.
       await service.limiter.check({ action: 'accountDestroy', clientAddress: context.clientAddress, email });
-      const { ended } = await withPassword(service, { email, authPW, signal, requester: context }, (evidence) =>
-        service.writer.deleteSyncData({ ...evidence, request: context }),
+      const { ended } = await withPassword(service, { email, authPW, signal, requester: context }, (credentials) =>
+        service.writer.deleteSyncData({ ...credentials, request: context }),
       );
       return { isStoredHere: ended.outcome === 'deleted' };
     },

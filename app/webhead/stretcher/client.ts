@@ -3,7 +3,7 @@
 import { connect, type Socket } from 'node:net';
 import { stretchPassword, type VerifierVersion } from '../../accounts/verifier.ts';
 import type { StretchedPassword } from '../../storage/commands/values.ts';
-import { readMessages, stretcherAnswer, writeMessage } from './wire.ts';
+import { readMessages, stretcherResponse, writeMessage } from './wire.ts';
 
 /** The stretcher's queue is full, or the process is down. */
 export class StretcherBusy extends Error {
@@ -33,14 +33,14 @@ export interface Stretcher {
 }
 
 /** Added to the queue timeout. A hash takes under a second even under load, and clients wait 30 s for a response. */
-const HASH_MS_MAX = 5_000;
+const HASH_TIMEOUT_MS = 5_000;
 
 interface StretchedKeys {
   readonly verifyHash: string;
   readonly wrapwrapKey: string;
 }
 
-interface Waiting {
+interface PendingCall {
   readonly resolve: (keys: StretchedKeys) => void;
   readonly reject: (error: StretcherBusy | TooManyHashes) => void;
   readonly site: string | undefined;
@@ -60,14 +60,14 @@ export function connectStretcher({
    */
   callsMax: number;
 }): Stretcher {
-  const waiting = new Map<number, Waiting>();
+  const waiting = new Map<number, PendingCall>();
   let socket: Socket | undefined;
   let lastId = 0;
 
-  const finish = (id: number, end: (call: Waiting) => void) => {
+  const finish = (id: number, settle: (call: PendingCall) => void) => {
     const call = waiting.get(id);
     waiting.delete(id);
-    if (call !== undefined) end(call);
+    if (call !== undefined) settle(call);
   };
 
   /** Connects lazily, and reconnects after the connection is lost. */
@@ -83,18 +83,24 @@ export function connectStretcher({
       for (const id of [...waiting.keys()])
         finish(id, ({ reject }) => reject(new StretcherBusy('lost the connection to the stretcher', { cause })));
     });
-    readMessages(opened, stretcherAnswer, (answer) => {
-      finish(answer.id, ({ resolve, reject }) => {
-        if (!('refused' in answer)) resolve({ verifyHash: answer.verifyHash, wrapwrapKey: answer.wrapwrapKey });
-        else if (answer.isOverShare) reject(new TooManyHashes(answer.refused));
-        else reject(new StretcherBusy(`the stretcher refused: ${answer.refused}`));
+    readMessages(opened, stretcherResponse, (response) => {
+      finish(response.id, ({ resolve, reject }) => {
+        if (!('refused' in response)) resolve({ verifyHash: response.verifyHash, wrapwrapKey: response.wrapwrapKey });
+        else if (response.isOverShare) reject(new TooManyHashes(response.refused));
+        else reject(new StretcherBusy(`the stretcher refused: ${response.refused}`));
       });
     });
     socket = opened;
     return opened;
   };
 
-  const ask = ({ authPW, authSalt, verifierVersion, signal, site }: PasswordToStretch & { verifierVersion: 1 | 2 }) => {
+  const requestHash = ({
+    authPW,
+    authSalt,
+    verifierVersion,
+    signal,
+    site,
+  }: PasswordToStretch & { verifierVersion: 1 | 2 }) => {
     const isSiteWaiting = () => [...waiting.values()].some((call) => call.site === site);
     if (waiting.size >= 2 * callsMax || (waiting.size >= callsMax && isSiteWaiting()))
       throw new StretcherBusy(`more than ${callsMax} password hashes are pending`);
@@ -102,13 +108,13 @@ export function connectStretcher({
     const id = lastId;
     const { promise, resolve, reject } = Promise.withResolvers<StretchedKeys>();
     waiting.set(id, { resolve, reject, site });
-    const leave = (reason: string) =>
+    const cancel = (reason: string) =>
       finish(id, (call) => {
         if (socket !== undefined) writeMessage(socket, { id, gone: true });
         call.reject(new StretcherBusy(reason));
       });
-    const onAbort = () => leave('the client disconnected');
-    const timer = setTimeout(() => leave('the stretcher timed out'), waitMsMax + HASH_MS_MAX);
+    const onAbort = () => cancel('the client disconnected');
+    const timer = setTimeout(() => cancel('the stretcher timed out'), waitMsMax + HASH_TIMEOUT_MS);
     signal.addEventListener('abort', onAbort, { once: true });
     writeMessage(open(), { id, authPW, authSalt, verifierVersion, site });
     if (signal.aborted) onAbort();
@@ -121,7 +127,8 @@ export function connectStretcher({
   return {
     stretch: async (password) => {
       const { authSalt, verifierVersion } = password;
-      const keys = verifierVersion === 0 ? await stretchWeakly(password) : await ask({ ...password, verifierVersion });
+      const keys =
+        verifierVersion === 0 ? await stretchWeakly(password) : await requestHash({ ...password, verifierVersion });
       return { authSalt, verifierVersion, ...keys };
     },
     close: async () => {

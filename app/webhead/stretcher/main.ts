@@ -10,11 +10,11 @@ import { dirname } from 'node:path';
 import * as z from 'zod';
 import { stretchPassword } from '../../accounts/verifier.ts';
 import { integerFrom, readConfig } from '../../platform/config.ts';
-import { figures } from '../../platform/figures.ts';
+import { processMetrics } from '../../platform/figures.ts';
 import { logListening, runService } from '../../platform/lifecycle.ts';
 import type { Log } from '../../platform/log.ts';
 import { ClientQueueFull, createWorkQueue, QueueFull, type WorkQueue } from '../../platform/work-queue.ts';
-import { readMessages, stretcherQuestion, writeMessage } from './wire.ts';
+import { readMessages, stretcherRequest, writeMessage } from './wire.ts';
 
 /** The fraction of the queue that one site may fill. */
 const SITE_SHARE = 0.75;
@@ -42,7 +42,7 @@ await runService({
       waitingPerClientMax: Math.ceil(SITE_SHARE * config.STRETCHER_WAITING_MAX),
       waitMsMax: config.STRETCHER_WAIT_MS_MAX,
     });
-    figures.gauge('stretching.waiting', queue.waiting);
+    processMetrics.gauge('stretching.waiting', queue.waiting);
     const sockets = new Set<Socket>();
     const server = createServer((socket) => {
       sockets.add(socket);
@@ -68,27 +68,27 @@ await runService({
 
 /** Serves one connection. Queued requests are dropped if the client cancels them or disconnects. */
 function serve(socket: Socket, queue: WorkQueue, log: Log): void {
-  const asked = new Map<number, AbortController>();
+  const pending = new Map<number, AbortController>();
   socket.on('error', (error) => log.warn({ err: error }, 'stretcher connection error'));
   socket.on('close', () => {
-    for (const gone of asked.values()) gone.abort();
+    for (const controller of pending.values()) controller.abort();
   });
-  readMessages(socket, stretcherQuestion, (question) => {
-    const { id } = question;
-    if ('gone' in question) {
-      asked.get(id)?.abort();
+  readMessages(socket, stretcherRequest, (request) => {
+    const { id } = request;
+    if ('gone' in request) {
+      pending.get(id)?.abort();
       return;
     }
-    const gone = new AbortController();
-    asked.set(id, gone);
-    stretch(question, { queue, signal: gone.signal, site: question.site })
+    const controller = new AbortController();
+    pending.set(id, controller);
+    stretch(request, { queue, signal: controller.signal, site: request.site })
       .then((keys) => writeMessage(socket, { id, ...keys }))
       .catch((error: unknown) => {
         if (!(error instanceof QueueFull)) log.error({ err: error }, 'password hashing failed');
         const refused = error instanceof QueueFull ? error.message : 'stretching failed';
         writeMessage(socket, { id, refused, isOverShare: error instanceof ClientQueueFull });
       })
-      .finally(() => asked.delete(id));
+      .finally(() => pending.delete(id));
   });
 }
 

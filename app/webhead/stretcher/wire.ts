@@ -12,7 +12,7 @@ const LINE_CHARACTERS_MAX = 1024;
 const hex32 = z.string().regex(/^[0-9a-f]{64}$/);
 
 /** A password to hash, or the cancellation of an earlier request. */
-export const stretcherQuestion = z.union([
+export const stretcherRequest = z.union([
   z.strictObject({
     id: z.int(),
     authPW: hex32,
@@ -23,14 +23,14 @@ export const stretcherQuestion = z.union([
   z.strictObject({ id: z.int(), gone: z.literal(true) }),
 ]);
 
-export const stretcherAnswer = z.union([
+export const stretcherResponse = z.union([
   z.strictObject({ id: z.int(), verifyHash: hex32, wrapwrapKey: hex32 }),
   z.strictObject({ id: z.int(), refused: z.string(), isOverShare: z.boolean() }),
 ]);
 
 export function writeMessage(
   socket: Socket,
-  message: z.infer<typeof stretcherQuestion> | z.infer<typeof stretcherAnswer>,
+  message: z.infer<typeof stretcherRequest> | z.infer<typeof stretcherResponse>,
 ): void {
   if (socket.writable) socket.write(`${JSON.stringify(message)}\n`);
 }

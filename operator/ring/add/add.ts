@@ -1,18 +1,18 @@
 /** Adds planned nodes to a Cassandra cluster that has data. Each node receives its data before it serves reads. */
 
 import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
-import { type PlannedNode, raiseOrder } from '../../../app/operator/cluster/ring-plan.ts';
+import { groupByStartOrder, type PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
 import { joinNode } from '../join-node.ts';
 import type { OperationContext } from '../operation.ts';
 import { repairNode } from '../repair/steps.ts';
-import { requireOthers } from '../require-well.ts';
+import { requireHealthyPeers } from '../require-well.ts';
 import { wasInterruptedAt } from '../resume-state.ts';
-import { rewriteFiles } from '../rewrite-files.ts';
+import { rewriteSstables } from '../rewrite-files.ts';
 import { STEPS } from '../step-names.ts';
 import { addReplicas, hasReplicas } from './replicas.ts';
 
 /** Returns the planned nodes that have not joined, in join order. @throws ClusterRefused if no node responds. */
-export async function newcomersOf({
+export async function findNewNodes({
   plan,
   hosts,
 }: Pick<OperationContext, 'plan' | 'hosts'>): Promise<readonly PlannedNode[]> {
@@ -23,7 +23,7 @@ export async function newcomersOf({
   if (view === undefined) {
     throw new ClusterRefused('no initialized node responds: to create a cluster, run picl-idp cluster init');
   }
-  return raiseOrder(plan, 1)
+  return groupByStartOrder(plan, 1)
     .flat()
     .filter(({ address }) => !view.members.includes(address) || view.joining.includes(address));
 }
@@ -35,34 +35,34 @@ export async function newcomersOf({
  */
 export async function addNodes(context: OperationContext): Promise<readonly string[]> {
   const { plan, session, lock } = context;
-  const newcomers = await newcomersOf(context);
-  const members = plan.nodes.filter((node) => !newcomers.includes(node));
-  for (const node of newcomers) {
-    await requireOthers(members, { ...context, name: node.name });
+  const newNodes = await findNewNodes(context);
+  const members = plan.nodes.filter((node) => !newNodes.includes(node));
+  for (const node of newNodes) {
+    await requireHealthyPeers(members, { ...context, name: node.name });
     const mode = (await hasReplicas(session, node.dataCentre)) ? 'bootstrap' : 'rebuild';
     await lock?.record(`add:joining:${node.name}`);
     members.push(node);
     // The node may have joined during an interrupted run without its peers having noticed yet.
     await joinNode(node, context, {
       mode,
-      together: members,
+      members,
       mayHaveJoined: wasInterruptedAt(lock, `add:joining:${node.name}`),
     });
   }
   await lock?.record('add:replicating');
-  if (newcomers.length === 0) {
-    await requireOthers(members, { ...context, name: 'newcomers' });
+  if (newNodes.length === 0) {
+    await requireHealthyPeers(members, { ...context, name: 'newcomers' });
     // An interrupted run may have added a replica without repairing it, and nothing records that.
-    for (const { name } of plan.dataCentres) await fillRegion(name, context);
+    for (const { name } of plan.dataCentres) await repairRegion(name, context);
   }
-  for (const { name } of plan.dataCentres) await addReplicas(context, name, () => fillRegion(name, context));
+  for (const { name } of plan.dataCentres) await addReplicas(context, name, () => repairRegion(name, context));
   // Stale data would reappear if a node later regained its old ranges. The last node to join gave up no ranges.
-  for (const node of plan.nodes) if (node !== newcomers.at(-1)) await rewriteFiles(node, 'cleanup', context);
+  for (const node of plan.nodes) if (node !== newNodes.at(-1)) await rewriteSstables(node, 'cleanup', context);
   await lock?.record('');
-  return newcomers.map(({ name }) => name);
+  return newNodes.map(({ name }) => name);
 }
 
-async function fillRegion(dataCentre: string, context: OperationContext): Promise<void> {
+async function repairRegion(dataCentre: string, context: OperationContext): Promise<void> {
   for (const node of context.plan.nodes.filter((one) => one.dataCentre === dataCentre))
     await repairNode(STEPS.fillReplica(node.name), node, context);
 }

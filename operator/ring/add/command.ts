@@ -1,7 +1,7 @@
 /** `picl-idp ring add`: lists the planned nodes that have not joined, and adds them after confirmation. */
 
 import { type OperationOptions, runOperation, type Terminal } from '../operation.ts';
-import { addNodes, newcomersOf } from './add.ts';
+import { addNodes, findNewNodes } from './add.ts';
 
 /** @throws the errors of `runOperation` and `addNodes`. */
 export function addAndPrint(
@@ -11,7 +11,7 @@ export function addAndPrint(
 ): Promise<void> {
   return runOperation(environment, { ...options, ...terminal }, async (context) => {
     const { name, nodes } = context.plan;
-    const newcomers = await newcomersOf(context);
+    const newcomers = await findNewNodes(context);
     const names = newcomers.map((node) => node.name);
     return {
       announcement:

@@ -7,13 +7,13 @@ import {
   replicationOf,
   systemReplication,
 } from '../../../app/operator/cluster/ring-plan.ts';
-import type { RingSession } from '../../../app/operator/cluster/ring-session.ts';
+import type { CqlSession } from '../../../app/operator/cluster/ring-session.ts';
 import { SYSTEM_KEYSPACES } from '../../../app/operator/cluster/steps/system-keyspaces.ts';
 import { awaitAgreement } from '../../../app/storage/cassandra/schema-agreement.ts';
 import type { OperationContext } from '../operation.ts';
 
 /** Returns the keyspaces that have fewer replicas in the data center than planned, with their current replication. */
-async function lacking({ plan, session }: OperationContext, dataCentre: string) {
+async function findUnderReplicated({ plan, session }: OperationContext, dataCentre: string) {
   const wanted = new Map<string, Replication>([
     ...SYSTEM_KEYSPACES.map((name) => [name, systemReplication(plan)] as const),
     ...KEYSPACES.map((name) => [name, replicationOf(plan, name)] as const),
@@ -29,7 +29,7 @@ async function lacking({ plan, session }: OperationContext, dataCentre: string) 
 }
 
 /** Whether the data center has any replicas yet. */
-export async function hasReplicas(session: Pick<RingSession, 'read'>, dataCentre: string): Promise<boolean> {
+export async function hasReplicas(session: Pick<CqlSession, 'read'>, dataCentre: string): Promise<boolean> {
   const found = await readReplication(session, 'picl_claims');
   return found?.strategy === 'data-centres' && (found.replicas[dataCentre] ?? 0) > 0;
 }
@@ -47,7 +47,7 @@ export async function addReplicas(
   const { plan, session, clock } = context;
   const nodes = plan.nodes.map(({ address }) => address);
   for (;;) {
-    const keyspaces = await lacking(context, dataCentre);
+    const keyspaces = await findUnderReplicated(context, dataCentre);
     if (keyspaces.length === 0) return;
     const least = Math.min(...keyspaces.map(({ count }) => count));
     for (const { name, has, count } of keyspaces.filter((one) => one.count === least)) {

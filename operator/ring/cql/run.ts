@@ -3,7 +3,7 @@
 import type cassandra from 'cassandra-driver';
 import { withoutControls } from '../../../app/log-search/line.ts';
 import type { Output } from '../../../app/operator/options.ts';
-import { STATEMENT_MS_MAX } from '../../../app/storage/cassandra/migrate.ts';
+import { STATEMENT_TIMEOUT_MS } from '../../../app/storage/cassandra/migrate.ts';
 import { tableLines } from '../table-lines.ts';
 
 export interface CqlRunner {
@@ -11,7 +11,7 @@ export interface CqlRunner {
   run(statement: string): Promise<void>;
 }
 
-interface RunnerParts {
+interface RunnerDeps {
   readonly driver: typeof cassandra;
   readonly client: cassandra.Client;
   readonly json: boolean;
@@ -31,7 +31,7 @@ interface Levels {
 }
 type Allowed = typeof cassandra.types.consistencies;
 
-export function createRunner(deps: RunnerParts): CqlRunner {
+export function createRunner(deps: RunnerDeps): CqlRunner {
   const levels: Levels = { consistency: 'localQuorum', serialConsistency: 'serial' };
   return {
     run: async (statement) => {
@@ -52,7 +52,7 @@ function levelOf(which: keyof Levels, named: string, allowed: Allowed): keyof Al
   throw new Error(`consistency: got ${named}, allowed: ${known.map(inCql).join(', ')}`);
 }
 
-async function runStatement(statement: string, levels: Levels, deps: RunnerParts): Promise<void> {
+async function runStatement(statement: string, levels: Levels, deps: RunnerDeps): Promise<void> {
   const { driver, client, json, output } = deps;
   const { consistencies: allowed } = driver.types;
   let pageState: string | undefined;
@@ -62,7 +62,7 @@ async function runStatement(statement: string, levels: Levels, deps: RunnerParts
       consistency: allowed[levels.consistency],
       serialConsistency: allowed[levels.serialConsistency],
       fetchSize: PAGE_ROWS,
-      readTimeout: STATEMENT_MS_MAX,
+      readTimeout: STATEMENT_TIMEOUT_MS,
       ...(pageState === undefined ? {} : { pageState }),
     });
     // Writes and schema changes return no columns.
@@ -81,7 +81,7 @@ async function runStatement(statement: string, levels: Levels, deps: RunnerParts
 function printRows(
   columns: readonly string[],
   rows: readonly cassandra.types.Row[],
-  { json, output }: Pick<RunnerParts, 'json' | 'output'>,
+  { json, output }: Pick<RunnerDeps, 'json' | 'output'>,
 ): void {
   if (json) {
     for (const row of rows) {

@@ -1,6 +1,6 @@
 /** Splits text into CQL statements at semicolons. */
 
-interface Cut {
+interface SplitResult {
   /** Complete statements, without semicolons or comments. */
   readonly statements: readonly string[];
   /** The incomplete text after the last semicolon. */
@@ -11,17 +11,17 @@ interface Cut {
  * Matches a quoted string, a comment, a semicolon or other text. An unterminated string or comment extends to the end
  * of the input.
  */
-const PARTS =
+const TOKENS =
   /'(?:[^']|'')*(?:'|$)|"(?:[^"]|"")*(?:"|$)|\$\$[\s\S]*?(?:\$\$|$)|(?:--|\/\/).*(?:\n|$)|\/\*[\s\S]*?(?:\*\/|$)|;|[^'"$;/-]+|[$/-]/g;
 const COMMENT = /^(?:--|\/\/|\/\*)/;
 /** Semicolons inside a batch do not terminate it. */
 const OPEN_BATCH = /^BEGIN\b(?![\s\S]*\bAPPLY\s+BATCH$)/i;
 
-export function cutStatements(text: string): Cut {
+export function splitStatements(text: string): SplitResult {
   const statements: string[] = [];
   let open = '';
   let openFrom = 0;
-  for (const { 0: part, index } of text.matchAll(PARTS)) {
+  for (const { 0: part, index } of text.matchAll(TOKENS)) {
     if (part === ';' && !OPEN_BATCH.test(open.trim())) {
       if (open.trim() !== '') statements.push(open.trim());
       open = '';
@@ -33,6 +33,6 @@ export function cutStatements(text: string): Cut {
 
 /** Whether the text ends inside a block comment. */
 function isOpenComment(text: string): boolean {
-  const last = [...text.matchAll(PARTS)].at(-1)?.[0] ?? '';
+  const last = [...text.matchAll(TOKENS)].at(-1)?.[0] ?? '';
   return last.startsWith('/*') && !last.endsWith('*/');
 }

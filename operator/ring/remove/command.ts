@@ -2,7 +2,7 @@
 
 import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
 import { servingRegions } from '../../../app/operator/cluster/ring-plan.ts';
-import { nodeNamed } from '../node-named.ts';
+import { findNode } from '../node-named.ts';
 import {
   type ClusterContext,
   type Operation,
@@ -25,14 +25,17 @@ export function removeAndPrint(
 ): Promise<void> {
   const { node, region } = options;
   const common = { ...options, ...terminal };
-  if (node !== undefined) return runOperation(environment, common, (context) => ofNode(node, options, context));
+  if (node !== undefined)
+    return runOperation(environment, common, (context) => planNodeRemoval(node, options, context));
   if (region !== undefined)
-    return runOperation(environment, { ...common, awayFrom: region }, (context) => ofRegion(region, options, context));
+    return runOperation(environment, { ...common, awayFrom: region }, (context) =>
+      planRegionRemoval(region, options, context),
+    );
   throw new ClusterRefused('specify a node with --node, or a lost region with --region');
 }
 
-function ofNode(name: string, options: OperationOptions, context: ClusterContext): Operation {
-  const node = nodeNamed(context.plan, name);
+function planNodeRemoval(name: string, options: OperationOptions, context: ClusterContext): Operation {
+  const node = findNode(context.plan, name);
   return {
     announcement: [
       `${name} at ${node.address} will be removed permanently, and its data moves to other nodes. Expect two minutes, plus one per GiB.`,
@@ -45,7 +48,7 @@ function ofNode(name: string, options: OperationOptions, context: ClusterContext
   };
 }
 
-function ofRegion(region: string, options: OperationOptions, context: ClusterContext): Operation {
+function planRegionRemoval(region: string, options: OperationOptions, context: ClusterContext): Operation {
   const allowed = servingRegions(context.plan);
   if (!allowed.includes(region)) throw new ClusterRefused(`--region: got "${region}", allowed: ${allowed.join(', ')}`);
   const lost = context.plan.nodes.filter(({ dataCentre }) => dataCentre === region);

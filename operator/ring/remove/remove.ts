@@ -1,6 +1,6 @@
 /** Permanently removes a node, a witness or a lost region from the Cassandra cluster. */
 
-import { ClusterRefused, gate } from '../../../app/operator/cluster/gate.ts';
+import { ClusterRefused, waitForCondition } from '../../../app/operator/cluster/gate.ts';
 import { dataCentresClause, readReplication } from '../../../app/operator/cluster/replication.ts';
 import {
   KEYSPACES,
@@ -14,9 +14,9 @@ import { activeFence, FENCES } from '../../../app/storage/cassandra/fences.ts';
 import { awaitAgreement } from '../../../app/storage/cassandra/schema-agreement.ts';
 import type { OperationContext } from '../operation.ts';
 import { repairAll } from '../repair/steps.ts';
-import { requireOthers } from '../require-well.ts';
+import { requireHealthyPeers } from '../require-well.ts';
 import { STEPS } from '../step-names.ts';
-import { takeStep } from '../steps.ts';
+import { runStep } from '../steps.ts';
 
 const LEAVE_MS_MAX = 12 * 3_600_000;
 
@@ -25,8 +25,8 @@ export async function removeNode(node: PlannedNode, context: OperationContext): 
   const { plan, hosts, lock } = context;
   const others = plan.nodes.filter(({ name }) => name !== node.name);
   const isLastOfRegion = !others.some(({ dataCentre }) => dataCentre === node.dataCentre);
-  refuseNeeded(node, context, { others, isLastOfRegion });
-  await requireOthers(others, { ...context, name: node.name });
+  assertRemovable(node, context, { others, isLastOfRegion });
+  await requireHealthyPeers(others, { ...context, name: node.name });
   await lock?.record(`remove:leaving:${node.name}`);
   // Dropping the witness is safe: an old quorum (4 of 7) overlaps every new quorum (4 of 6) on another replica.
   if (isLastOfRegion) await dropReplicas(node.dataCentre, KEYSPACES, context);
@@ -35,7 +35,7 @@ export async function removeNode(node: PlannedNode, context: OperationContext): 
   await leave(node, { ...context, others, isAlive });
   // Cassandra requires system_auth replicas in every data center that has a node, so drop these last.
   if (isLastOfRegion) await dropReplicas(node.dataCentre, SYSTEM_KEYSPACES, context);
-  await takeStep(STEPS.terminate(node.name), context, () => hosts.retire(node));
+  await runStep(STEPS.terminate(node.name), context, () => hosts.retire(node));
   await lock?.record('');
 }
 
@@ -47,7 +47,7 @@ export async function removeRegion(region: string, context: OperationContext): P
   // If the region is added again, the fence keeps its services from serving incomplete data.
   if (activeFence(await session.read(FENCES), servingRegions(plan))?.region !== region)
     throw new ClusterRefused(`${region} is not fenced: run picl-idp region fence ${region} first`);
-  await requireOthers(others, { ...context, name: region });
+  await requireHealthyPeers(others, { ...context, name: region });
   const { live } = await hosts.ask(firstOf(others), 'status');
   const alive = lost.filter(({ address }) => live.includes(address)).map(({ name }) => name);
   if (alive.length > 0)
@@ -79,8 +79,8 @@ function leave(
 ): Promise<void> {
   const { hosts, clock } = context;
   const other = firstOf(others);
-  return takeStep(STEPS.remove(node.name), context, (onWaiting) =>
-    gate({ what: `remove ${node.name}`, msMax: LEAVE_MS_MAX, clock, onWaiting }, async () => {
+  return runStep(STEPS.remove(node.name), context, (onWaiting) =>
+    waitForCondition({ what: `remove ${node.name}`, msMax: LEAVE_MS_MAX, clock, onWaiting }, async () => {
       const views = await Promise.all(others.map((one) => hosts.ask(one, 'status')));
       if (!views.some(({ members }) => members.includes(node.address))) return undefined;
       const { state } = isAlive
@@ -92,7 +92,7 @@ function leave(
 }
 
 /** Each rack holds exactly one replica of every row, so its last node cannot be removed. */
-function refuseNeeded(
+function assertRemovable(
   node: PlannedNode,
   { plan }: OperationContext,
   { others, isLastOfRegion }: { readonly others: readonly PlannedNode[]; readonly isLastOfRegion: boolean },

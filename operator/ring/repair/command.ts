@@ -1,11 +1,11 @@
 /** `picl-idp ring repair`: runs a full repair and prints its progress. */
 
-import type { PlannedNode, RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
+import type { ClusterPlan, PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
 import type { Endpoint, Output } from '../../../app/operator/options.ts';
-import { requireOneMajor } from '../../cluster/one-major.ts';
-import { nodeNamed } from '../node-named.ts';
+import { requireSameMajorVersion } from '../../cluster/one-major.ts';
+import { findNode } from '../node-named.ts';
 import { runOperation } from '../operation.ts';
-import { awaitOthers, type RepairProgress, repairRing } from './repair.ts';
+import { type RepairProgress, repairCluster, waitForPeers } from './repair.ts';
 
 export interface RepairOptions {
   readonly json: boolean;
@@ -27,7 +27,7 @@ export async function repairAndPrint(
   // A repair is always safe, so it needs no confirmation.
   const unattended = { ...options, output, yes: true, dryRun: false, ask: async () => undefined };
   await runOperation(environment, unattended, ({ target, plan, hosts, clock }) => {
-    const only = name === undefined ? undefined : nodeNamed(plan, name);
+    const only = name === undefined ? undefined : findNode(plan, name);
     const nodes = only === undefined ? plan.nodes : [only];
     const begunAt = new Date(begun ?? clock.now()).toISOString();
     const resume = `npx picl-idp ring repair ${target.named}${name === undefined ? '' : ` --node ${name}`} --begun ${begunAt}`;
@@ -36,19 +36,19 @@ export async function repairAndPrint(
       resumeHint: [`If you interrupt this command, the node finishes its current repair. To resume: ${resume}`],
       summary: () => ({ begunAt, nodes: nodes.map((node) => node.name) }),
       beforeLock: async () => {
-        if (nodes[0] !== undefined) await awaitOthers(nodes[0], { plan, hosts, clock, onProgress });
+        if (nodes[0] !== undefined) await waitForPeers(nodes[0], { plan, hosts, clock, onProgress });
       },
       onLockProgress: (state, detail) => onProgress({ node: 'the ring', keyspace: undefined, state, detail }),
       run: async (context) => {
-        await requireOneMajor(hosts, plan.nodes);
-        await repairRing({ ...context, onProgress, only, since: begun });
+        await requireSameMajorVersion(hosts, plan.nodes);
+        await repairCluster({ ...context, onProgress, only, since: begun });
       },
       outcome: () => 'repaired',
     };
   });
 }
 
-function* announcement({ name, nodes }: RingPlan, only: PlannedNode | undefined): Iterable<string> {
+function* announcement({ name, nodes }: ClusterPlan, only: PlannedNode | undefined): Iterable<string> {
   yield only === undefined
     ? `${name}: repairing the primary ranges of ${nodes.length} Cassandra nodes, one node at a time`
     : `${name}: repairing all ranges that ${only.name} replicates`;

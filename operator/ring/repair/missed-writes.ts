@@ -7,7 +7,10 @@ import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
 import type { NodeReport } from '../survey.ts';
 
 /** Returns the hints dropped for a node, keyed by peer name and start time, for example `ring-2/1798252338060`. */
-export function countedFor({ address }: PlannedNode, reports: readonly NodeReport[]): Readonly<Record<string, number>> {
+export function droppedHintsFor(
+  { address }: PlannedNode,
+  reports: readonly NodeReport[],
+): Readonly<Record<string, number>> {
   return Object.fromEntries(
     reports.flatMap(({ node, overview }) => {
       const count = overview?.hintsNotKept?.[address] ?? 0;
@@ -18,6 +21,6 @@ export function countedFor({ address }: PlannedNode, reports: readonly NodeRepor
 
 /** Returns the highest count on any one peer since the node's last manual repair started. */
 export function missedWritesOf({ node, overview }: NodeReport, reports: readonly NodeReport[]): number {
-  const counted = Object.entries(countedFor(node, reports));
+  const counted = Object.entries(droppedHintsFor(node, reports));
   return Math.max(0, ...counted.map(([counter, count]) => count - (overview?.hintsMadeUp?.[counter] ?? 0)));
 }

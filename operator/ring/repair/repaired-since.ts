@@ -1,8 +1,8 @@
 /** Queries Cassandra's 30-day repair history, so that an interrupted `ring repair` can skip finished work. */
 
-import type { RingSession } from '../../../app/operator/cluster/ring-session.ts';
+import type { CqlSession } from '../../../app/operator/cluster/ring-session.ts';
 
-export interface RepairAsked {
+export interface RepairQuery {
   readonly keyspace: string;
   /** Address of the repair coordinator. */
   readonly address: string;
@@ -13,8 +13,8 @@ export interface RepairAsked {
 
 /** Returns the state of the matching manual repairs that started after `since`. */
 export async function repairedSince(
-  session: Pick<RingSession, 'read'>,
-  { keyspace, address, ranges, since }: RepairAsked,
+  session: Pick<CqlSession, 'read'>,
+  { keyspace, address, ranges, since }: RepairQuery,
 ): Promise<'done' | 'running' | 'not'> {
   const tables = await session.read('SELECT table_name FROM system_schema.tables WHERE keyspace_name = ? LIMIT 1', [
     keyspace,
@@ -32,7 +32,7 @@ export async function repairedSince(
       ),
     ),
   );
-  const states = repairs.flat().filter(isByHand(ranges)).map(stateOf);
+  const states = repairs.flat().filter(isManual(ranges)).map(stateOf);
   if (states.includes('done')) return 'done';
   return states.includes('running') ? 'running' : 'not';
 }
@@ -40,7 +40,7 @@ export async function repairedSince(
 type Row = Readonly<Record<string, unknown>>;
 
 /** Excludes scheduled repairs, which cover one range at a time and skip the Paxos repair. */
-function isByHand(ranges: RepairAsked['ranges']): (row: Row) => boolean {
+function isManual(ranges: RepairQuery['ranges']): (row: Row) => boolean {
   return ({ options }) => {
     const { repairPaxos, paxosOnly, primaryRange } = (options ?? {}) as Readonly<Record<string, string>>;
     return repairPaxos === 'true' && paxosOnly === 'false' && primaryRange === String(ranges === 'primary');

@@ -1,21 +1,21 @@
 /** Repair steps that the other `ring` commands use. */
 
-import { gate } from '../../../app/operator/cluster/gate.ts';
-import { type PlannedNode, type RingPlan, servingRegions } from '../../../app/operator/cluster/ring-plan.ts';
-import type { RingSession } from '../../../app/operator/cluster/ring-session.ts';
+import { waitForCondition } from '../../../app/operator/cluster/gate.ts';
+import { type ClusterPlan, type PlannedNode, servingRegions } from '../../../app/operator/cluster/ring-plan.ts';
+import type { CqlSession } from '../../../app/operator/cluster/ring-session.ts';
 import { STEPS, type StepName } from '../step-names.ts';
-import { type StepContext, takeStep } from '../steps.ts';
-import { type RepairProgress, repairRing } from './repair.ts';
+import { runStep, type StepContext } from '../steps.ts';
+import { type RepairProgress, repairCluster } from './repair.ts';
 
-type RepairStepContext = StepContext & { readonly session: Pick<RingSession, 'read'> };
+type RepairStepContext = StepContext & { readonly session: Pick<CqlSession, 'read'> };
 
 /** An instance takes minutes to terminate, and peers need about 20 s more to mark it down. */
-const NOTICED_MS_MAX = 600_000;
+const MARK_DOWN_TIMEOUT_MS = 600_000;
 
 /** Repairs every range that a node replicates. */
 export function repairNode(step: StepName, only: PlannedNode, context: RepairStepContext): Promise<void> {
-  return takeStep(step, context, (onWaiting) =>
-    repairRing({ ...context, only, since: undefined, onProgress: told(onWaiting) }),
+  return runStep(step, context, (onWaiting) =>
+    repairCluster({ ...context, only, since: undefined, onProgress: toWaitMessages(onWaiting) }),
   );
 }
 
@@ -28,28 +28,38 @@ export function repairAll(context: RepairStepContext, lost: readonly PlannedNode
   const { hosts, clock } = context;
   const plan = { ...context.plan, nodes: context.plan.nodes.filter((node) => !lost.includes(node)) };
   const withoutAway = lost.length > 0;
-  return takeStep(withoutAway ? STEPS.repairOthers : STEPS.repairAll, context, async (onWaiting) => {
+  return runStep(withoutAway ? STEPS.repairOthers : STEPS.repairAll, context, async (onWaiting) => {
     // A repair would wait for a dead node that is still marked up, and then fail.
     for (const { name, address } of lost) {
-      await gate({ what: `${name} marked as down`, msMax: NOTICED_MS_MAX, clock, onWaiting }, async () => {
-        const views = await Promise.all(plan.nodes.map((other) => hosts.ask(other, 'status')));
-        return views.some(({ live }) => live.includes(address)) ? `peers still see ${name} up` : undefined;
-      });
+      await waitForCondition(
+        { what: `${name} marked as down`, msMax: MARK_DOWN_TIMEOUT_MS, clock, onWaiting },
+        async () => {
+          const views = await Promise.all(plan.nodes.map((other) => hosts.ask(other, 'status')));
+          return views.some(({ live }) => live.includes(address)) ? `peers still see ${name} up` : undefined;
+        },
+      );
     }
-    for (const only of wholeRack(context.plan, lost))
-      await repairRing({ ...context, plan, only, since: undefined, withoutAway, onProgress: told(onWaiting) });
+    for (const only of findIntactRack(context.plan, lost))
+      await repairCluster({
+        ...context,
+        plan,
+        only,
+        since: undefined,
+        withoutAway,
+        onProgress: toWaitMessages(onWaiting),
+      });
   });
 }
 
 /** Returns the nodes of one rack that has lost none. Together they hold one replica of every row. */
-function wholeRack(plan: RingPlan, lost: readonly PlannedNode[]): readonly PlannedNode[] {
+function findIntactRack(plan: ClusterPlan, lost: readonly PlannedNode[]): readonly PlannedNode[] {
   const serving = plan.nodes.filter(({ dataCentre }) => servingRegions(plan).includes(dataCentre));
   const racks = Map.groupBy(serving, ({ dataCentre, rack }) => `${dataCentre} ${rack}`);
   return [...racks.values()].find((nodes) => !nodes.some((node) => lost.includes(node))) ?? [];
 }
 
 /** Converts repair progress to wait messages that name the current keyspace. */
-function told(onWaiting: (detail: string) => void): (progress: RepairProgress) => void {
+function toWaitMessages(onWaiting: (detail: string) => void): (progress: RepairProgress) => void {
   return ({ node, keyspace, state, detail }) => {
     if (keyspace !== undefined && state === 'begun') onWaiting(`${keyspace} of ${node} is compared`);
     else if (state === 'waiting') onWaiting(detail ?? '');

@@ -1,6 +1,6 @@
 /** `picl-idp ring replace`: rebuilds a node that lost its data, after confirmation. */
 
-import { nodeNamed } from '../node-named.ts';
+import { findNode } from '../node-named.ts';
 import { type OperationOptions, runOperation, type Terminal } from '../operation.ts';
 import { replaceNode } from './replace.ts';
 
@@ -16,7 +16,7 @@ export function replaceAndPrint(
   terminal: Terminal,
 ): Promise<void> {
   return runOperation(environment, { ...options, ...terminal }, (context) => {
-    const node = nodeNamed(context.plan, options.node);
+    const node = findNode(context.plan, options.node);
     return {
       announcement: [
         `${node.name} at ${node.address} will be rebuilt from the other Cassandra nodes. Expect ten minutes on AWS, plus two per GiB.`,

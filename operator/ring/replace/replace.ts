@@ -6,20 +6,20 @@
 import type { Admission } from '../../../app/cassandra-node/configuration/admit.ts';
 import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
 import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
-import type { RingSession } from '../../../app/operator/cluster/ring-session.ts';
+import type { CqlSession } from '../../../app/operator/cluster/ring-session.ts';
 import { explain } from '../../../app/operator/explain.ts';
 import { joinNode } from '../join-node.ts';
 import type { OperationContext } from '../operation.ts';
 import { repairAll, repairNode } from '../repair/steps.ts';
-import { requireOthers } from '../require-well.ts';
+import { requireHealthyPeers } from '../require-well.ts';
 import { wasInterruptedAt } from '../resume-state.ts';
 import { STEPS } from '../step-names.ts';
-import { takeStep } from '../steps.ts';
-import { faultsOf } from '../survey.ts';
+import { runStep } from '../steps.ts';
+import { describeUnhealthy } from '../survey.ts';
 
 export interface ReplaceContext extends Omit<OperationContext, 'session'> {
   readonly node: PlannedNode;
-  readonly session: Pick<RingSession, 'read'>;
+  readonly session: Pick<CqlSession, 'read'>;
   /** Whether to first replace a lost or corrupt volume with an empty one. */
   readonly newVolume: boolean;
 }
@@ -35,15 +35,15 @@ export async function replaceNode(context: ReplaceContext): Promise<void> {
   const { plan, node, newVolume, hosts, lock } = context;
   const stateAt = (stage: Stage) => `replace:${stage}:${node.name}` as const;
   const others = plan.nodes.filter(({ name }) => name !== node.name);
-  await requireOthers(others, { ...context, name: node.name });
+  await requireHealthyPeers(others, { ...context, name: node.name });
   const recorded = STAGES.find((stage) => wasInterruptedAt(lock, stateAt(stage)));
   const resumeAt = recorded !== undefined && (await isLostAgain(context)) ? undefined : recorded;
   if (resumeAt === undefined || resumeAt === 'pre-repair') {
-    const volume = await lookAtVolume(context);
+    const volume = await inspectVolume(context);
     if (volume !== 'joining') {
       await lock?.record(stateAt('pre-repair'));
       if (newVolume && volume !== 'empty')
-        await takeStep(STEPS.replaceVolume(node.name), context, () => hosts.newVolume(node));
+        await runStep(STEPS.replaceVolume(node.name), context, () => hosts.newVolume(node));
       // Repair only after the node has stopped. Otherwise a write that it acknowledged could be left with one replica.
       await repairAll(context, [node]);
     }
@@ -52,7 +52,7 @@ export async function replaceNode(context: ReplaceContext): Promise<void> {
     await lock?.record(stateAt('streaming'));
     await joinNode(node, context, {
       mode: 'replace',
-      together: plan.nodes,
+      members: plan.nodes,
       mayHaveJoined: resumeAt === 'streaming',
     });
   }
@@ -65,11 +65,11 @@ export async function replaceNode(context: ReplaceContext): Promise<void> {
 async function isLostAgain({ node, newVolume, hosts }: ReplaceContext): Promise<boolean> {
   const volume = await hosts.admit(node).catch(() => undefined);
   if (volume === 'empty') return true;
-  return newVolume && volume !== 'joining' && (await faultsOf(hosts, [node])) !== undefined;
+  return newVolume && volume !== 'joining' && (await describeUnhealthy(hosts, [node])) !== undefined;
 }
 
 /** @throws ClusterRefused unless the volume is empty, is still streaming, or will be replaced. */
-async function lookAtVolume({ node, newVolume, hosts }: ReplaceContext): Promise<Admission | 'unknown' | undefined> {
+async function inspectVolume({ node, newVolume, hosts }: ReplaceContext): Promise<Admission | 'unknown' | undefined> {
   let why = `${node.name} still has data`;
   try {
     const volume = await hosts.admit(node);

@@ -1,7 +1,7 @@
 /** Groups the nodes' snapshots into backup sets. AWS Backup takes a night's snapshots separately, within one hour. */
 
 import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
-import { type RingPlan, servingRegions } from '../../../app/operator/cluster/ring-plan.ts';
+import { type ClusterPlan, servingRegions } from '../../../app/operator/cluster/ring-plan.ts';
 import { BACKUP_TIME_TAG, type Backup, type Backups } from '../../cluster/target.ts';
 
 export interface BackupSet {
@@ -17,7 +17,7 @@ export interface BackupSet {
   readonly backups: ReadonlyMap<string, Backup>;
 }
 
-const APART_MS_MAX = 2 * 3_600_000;
+const MAX_SET_SPAN_MS = 2 * 3_600_000;
 
 /**
  * Returns the sets, oldest first. Each uses every node's nearest snapshot, so a manual snapshot does not split a
@@ -28,7 +28,7 @@ export function backupSets(backups: Backups): readonly BackupSet[] {
   const begun: { readonly at: number; readonly nodes: Set<string> }[] = [];
   for (const { node, at } of all.sort((one, other) => one.at - other.at)) {
     const last = begun.at(-1);
-    if (last === undefined || last.nodes.has(node) || at - last.at > APART_MS_MAX)
+    if (last === undefined || last.nodes.has(node) || at - last.at > MAX_SET_SPAN_MS)
       begun.push({ at, nodes: new Set([node]) });
     else last.nodes.add(node);
   }
@@ -38,7 +38,7 @@ export function backupSets(backups: Backups): readonly BackupSet[] {
     const apart = (backup: Backup) => Math.abs(backup.at - at);
     const nearest = [...backups].flatMap(([node, own]) => {
       const [backup] = own.toSorted((one, other) => apart(one) - apart(other));
-      return backup !== undefined && apart(backup) <= APART_MS_MAX ? [[node, backup] as const] : [];
+      return backup !== undefined && apart(backup) <= MAX_SET_SPAN_MS ? [[node, backup] as const] : [];
     });
     const chosen = new Map(nearest);
     const failed = [...backups]
@@ -55,7 +55,7 @@ export function timeText(ms: number): string {
 }
 
 /** @param typed a set's name or a unique prefix of it. @throws ClusterRefused listing the candidates. */
-export function setNamed(sets: readonly BackupSet[], typed: string): BackupSet {
+export function findBackupSet(sets: readonly BackupSet[], typed: string): BackupSet {
   const begin = typed.trim().toUpperCase().replace(' ', 'T');
   const found = sets.filter(({ name }) => begin !== '' && name.startsWith(begin));
   if (found[0] !== undefined && found.length === 1) return found[0];
@@ -68,8 +68,8 @@ export function setNamed(sets: readonly BackupSet[], typed: string): BackupSet {
  * @param nodes.without nodes that were members at the time but have no snapshot.
  * @throws ClusterRefused unless a majority of each region's racks is fully backed up.
  */
-export function requireEnough(
-  plan: RingPlan,
+export function requireBackupQuorum(
+  plan: ClusterPlan,
   nodes: { readonly backedUp: readonly string[]; readonly without: readonly string[] },
 ): void {
   for (const region of servingRegions(plan)) {

@@ -3,21 +3,21 @@
  * revocations.
  */
 
-import { ClusterRefused, gate } from '../../../app/operator/cluster/gate.ts';
-import { initializeRing } from '../../../app/operator/cluster/initialize-ring.ts';
+import { ClusterRefused, waitForCondition } from '../../../app/operator/cluster/gate.ts';
+import { initializeCluster } from '../../../app/operator/cluster/initialize-ring.ts';
 import type { RingRole } from '../../../app/operator/cluster/logins.ts';
-import { openRingSession, type RingSession } from '../../../app/operator/cluster/ring-session.ts';
-import { otherRoleRemedy, revokeRights } from '../../../app/operator/cluster/steps/roles.ts';
+import { type CqlSession, openCqlSession } from '../../../app/operator/cluster/ring-session.ts';
+import { revokePermissions, unplannedRoleFix } from '../../../app/operator/cluster/steps/roles.ts';
 import { explain } from '../../../app/operator/explain.ts';
-import { eachOf } from '../../../app/platform/each-of.ts';
+import { forEachConcurrent } from '../../../app/platform/each-of.ts';
 import { openJournal } from '../../../app/storage/journal/journal.ts';
-import { loginsOf, type RingTarget } from '../../cluster/target.ts';
+import { type ClusterTarget, loginsOf } from '../../cluster/target.ts';
 import { runner } from '../../this-process.ts';
 import type { ClusterContext } from '../operation.ts';
 import { repairAll } from '../repair/steps.ts';
 import { openSession } from '../session.ts';
 import { STEPS } from '../step-names.ts';
-import { takeStep } from '../steps.ts';
+import { runStep } from '../steps.ts';
 import { completeJournals } from './journals.ts';
 import { withStore } from './operator-store.ts';
 import { type Replayed, replayEntry } from './replay.ts';
@@ -25,11 +25,11 @@ import { type Replayed, replayEntry } from './replay.ts';
 /** Nodes cache permissions for 10 s, and the feed delays an event by 15 s. */
 const LAST_EVENT_MS = 27_000;
 /** Allows for nodes that have just started, and for the load balancer's health checks. */
-const ANSWER_MS_MAX = 300_000;
+const RETRY_TIMEOUT_MS = 300_000;
 const ENTRIES_AT_ONCE = 16;
-const TOLD_EVERY = 1000;
+const REPORT_EVERY = 1000;
 /** Cassandra rejects write timestamps that are further in the future. */
-const AHEAD_MS_MAX = 3_600_000;
+const MAX_CLOCK_LEAD_MS = 3_600_000;
 
 /** Tables with credentials or data tied to them. Queued emails contain codes. */
 export const CREDENTIAL_TABLES = [
@@ -48,7 +48,7 @@ interface Restore {
  * Revokes the services' permissions and copies the last events to the journals.
  * @throws ClusterRefused if either fails.
  */
-export function closeRing(context: ClusterContext, { at, thoughUnrecorded }: Restore): Promise<void> {
+export function closeCluster(context: ClusterContext, { at, thoughUnrecorded }: Restore): Promise<void> {
   const { target, clock, onProgress } = context;
   const step = STEPS.closeCluster;
   const failed = (error: unknown) => {
@@ -57,9 +57,9 @@ export function closeRing(context: ClusterContext, { at, thoughUnrecorded }: Res
       `cannot save the cluster's last events: ${explain(error)}. Pass --though-unrecorded to continue with the journals as they are, or run picl-idp cluster init to reopen a cluster that still has its volumes`,
     );
   };
-  return takeStep(step, context, async () => {
+  return runStep(step, context, async () => {
     const logins = await loginsOf(target);
-    await withSession(target, (session) => revokeRights(session, logins)).catch(failed);
+    await withSession(target, (session) => revokePermissions(session, logins)).catch(failed);
     await clock.sleep(LAST_EVENT_MS);
     await completeJournals(target, at).catch(failed);
   });
@@ -73,38 +73,38 @@ export async function openRestored(given: ClusterContext, { at, thoughUnrecorded
   // The restored cluster has the role passwords from the time of the backup.
   const context = { ...given, target: { ...given.target, login: (role: RingRole) => given.target.login(role, at) } };
   const { target, plan, hosts, clock, onProgress } = context;
-  await takeStep(STEPS.logIn, context, (onWaiting) =>
-    gate({ what: "log in with the backup's password", msMax: ANSWER_MS_MAX, clock, onWaiting }, () =>
+  await runStep(STEPS.logIn, context, (onWaiting) =>
+    waitForCondition({ what: "log in with the backup's password", msMax: RETRY_TIMEOUT_MS, clock, onWaiting }, () =>
       withSession(target, async () => undefined),
     ),
   );
   // Repair before any LWT: the snapshots were taken minutes apart, so the nodes' Paxos states differ.
   await withSession(target, (session) => repairAll({ ...context, session }));
   const step = STEPS.openCluster;
-  await takeStep(step, context, async (onWaiting) => {
-    const otherRoles = await initializeRing({
+  await runStep(step, context, async (onWaiting) => {
+    const otherRoles = await initializeCluster({
       ...{ plan, hosts, clock, contact: target.contact, logins: await loginsOf(target) },
-      ...{ atOnce: plan.nodes.length, runner: runner(), open: openRingSession },
+      ...{ atOnce: plan.nodes.length, runner: runner(), open: openCqlSession },
       onProgress: (progress) => progress.state === 'begun' && onWaiting(progress.step),
       beforeRights: async () => {
-        await endSessions(context);
+        await deleteCredentials(context);
         for (const [region, place] of target.journals)
           await replayJournal({ region, place, thoughUnrecorded }, context);
       },
     });
     for (const role of otherRoles)
-      onProgress({ ...step, state: 'warning', detail: `role ${role} is not planned; ${otherRoleRemedy(role)}` });
+      onProgress({ ...step, state: 'warning', detail: `role ${role} is not planned; ${unplannedRoleFix(role)}` });
   });
 }
 
 /** Uses a new connection each time, because a restore replaces both the nodes and the passwords. */
-async function withSession(target: RingTarget, use: (session: RingSession) => Promise<void>): Promise<undefined> {
+async function withSession(target: ClusterTarget, use: (session: CqlSession) => Promise<void>): Promise<undefined> {
   const session = await openSession(target, await target.login('operator'));
   await use(session).finally(() => session.close());
 }
 
-function endSessions(context: ClusterContext): Promise<void> {
-  return takeStep(STEPS.deleteCredentials, context, () =>
+function deleteCredentials(context: ClusterContext): Promise<void> {
+  return runStep(STEPS.deleteCredentials, context, () =>
     withSession(context.target, async (session) => {
       for (const table of CREDENTIAL_TABLES) await session.change(`TRUNCATE picl.${table}`);
     }),
@@ -126,24 +126,24 @@ function replayJournal(
       onProgress({ ...step, state: 'warning', detail: `the journal could only be read in part: ${explain(error)}` });
     }
   }
-  return takeStep(step, context, (onWaiting) =>
+  return runStep(step, context, (onWaiting) =>
     withStore(target, region, async (store) => {
       const changed: Record<Replayed, Set<string>> = { deleted: new Set(), verified: new Set(), mustReset: new Set() };
       let [entries, highest] = [0, 0];
-      await eachOf(readable(), { atOnce: ENTRIES_AT_ONCE }, async (entry) => {
-        await gate({ what: step.title, msMax: ANSWER_MS_MAX, clock, onWaiting }, async () => {
+      await forEachConcurrent(readable(), { atOnce: ENTRIES_AT_ONCE }, async (entry) => {
+        await waitForCondition({ what: step.title, msMax: RETRY_TIMEOUT_MS, clock, onWaiting }, async () => {
           const replayed = await replayEntry(entry, { store, accountsHost: target.accountsHost, now: clock.now });
           if (replayed !== undefined && 'uid' in entry) changed[replayed].add(entry.uid);
           return undefined;
         });
         if ('generation' in entry) highest = Math.max(highest, entry.generation);
         entries += 1;
-        if (entries % TOLD_EVERY === 0) onWaiting(`${entries} entries so far`);
+        if (entries % REPORT_EVERY === 0) onWaiting(`${entries} entries so far`);
       });
       // Generations are timestamps. New ones must exceed any that a dbwriter with a fast clock issued.
       if (highest > clock.now()) {
         onWaiting('the clock has not reached the highest generation yet');
-        await clock.sleep(Math.min(highest - clock.now(), AHEAD_MS_MAX));
+        await clock.sleep(Math.min(highest - clock.now(), MAX_CLOCK_LEAD_MS));
       }
       return `accounts deleted: ${changed.deleted.size}, verified: ${changed.verified.size}, requiring a password reset: ${changed.mustReset.size}`;
     }),

@@ -4,8 +4,8 @@ import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
 import { servingRegions } from '../../../app/operator/cluster/ring-plan.ts';
 import { explain } from '../../../app/operator/explain.ts';
 import type { Output } from '../../../app/operator/options.ts';
-import { openTarget, type RingTarget } from '../../cluster/target.ts';
-import { nodeNamed } from '../node-named.ts';
+import { type ClusterTarget, openTarget } from '../../cluster/target.ts';
+import { findNode } from '../node-named.ts';
 import {
   type ClusterContext,
   type Operation,
@@ -14,11 +14,11 @@ import {
   type Terminal,
 } from '../operation.ts';
 import { tableLines } from '../table-lines.ts';
-import { type BackupSet, backupSets, requireEnough, setNamed, timeText } from './backup-sets.ts';
-import { closeRing, openRestored } from './closed-ring.ts';
+import { type BackupSet, backupSets, findBackupSet, requireBackupQuorum, timeText } from './backup-sets.ts';
+import { closeCluster, openRestored } from './closed-ring.ts';
 import { readSummary } from './journals.ts';
 import { restoreNode } from './one-node.ts';
-import { restoreRing } from './whole-ring.ts';
+import { restoreCluster } from './whole-ring.ts';
 
 export interface RestoreOptions extends OperationOptions {
   readonly backup?: string;
@@ -27,7 +27,7 @@ export interface RestoreOptions extends OperationOptions {
   readonly thoughUnrecorded: boolean;
 }
 
-/** @throws the errors of `runOperation`, `restoreNode` and `restoreRing`. */
+/** @throws the errors of `runOperation`, `restoreNode` and `restoreCluster`. */
 export async function restoreAndPrint(
   environment: string | undefined,
   options: RestoreOptions,
@@ -40,12 +40,18 @@ export async function restoreAndPrint(
     return listBackups(await openTarget({ environment, ring, contact }), options, terminal.output);
   }
   return runOperation(environment, { ...options, ...terminal }, async (context) => {
-    const set = setNamed(backupSets(await context.target.readBackups()), backup ?? '');
-    return node === undefined ? ofRing(set, options, context) : ofNode(set, { ...options, node }, context);
+    const set = findBackupSet(backupSets(await context.target.readBackups()), backup ?? '');
+    return node === undefined
+      ? planClusterRestore(set, options, context)
+      : planNodeRestore(set, { ...options, node }, context);
   });
 }
 
-async function listBackups({ plan, readBackups }: RingTarget, { json }: RestoreOptions, output: Output): Promise<void> {
+async function listBackups(
+  { plan, readBackups }: ClusterTarget,
+  { json }: RestoreOptions,
+  output: Output,
+): Promise<void> {
   const backups = backupSets(await readBackups()).map((set) => ({
     name: set.name,
     until: set.until,
@@ -61,12 +67,12 @@ async function listBackups({ plan, readBackups }: RingTarget, { json }: RestoreO
       output.log(line);
 }
 
-function ofNode(
+function planNodeRestore(
   set: BackupSet,
   { node: name, dryRun }: RestoreOptions & { readonly node: string },
   context: ClusterContext,
 ): Operation {
-  const node = nodeNamed(context.plan, name);
+  const node = findNode(context.plan, name);
   const backup = set.backups.get(name);
   if (backup === undefined)
     throw new ClusterRefused(`${set.name} has no backup of ${name}: use picl-idp ring replace, which needs none`);
@@ -83,13 +89,13 @@ function ofNode(
   };
 }
 
-async function ofRing(
+async function planClusterRestore(
   set: BackupSet,
   { thoughUnrecorded, dryRun }: RestoreOptions,
   context: ClusterContext,
 ): Promise<Operation> {
   const { plan, target, clock } = context;
-  requireEnough(plan, { backedUp: [...set.backups.keys()], without: set.failed });
+  requireBackupQuorum(plan, { backedUp: [...set.backups.keys()], without: set.failed });
   const journals = await Promise.all(
     servingRegions(plan).map(async (region) => {
       const place = target.journals.get(region);
@@ -104,9 +110,9 @@ async function ofRing(
           : await readSummary(place, { from: set.at, now: clock.now() }).catch(unreadable);
       if (read !== undefined)
         return `Journal of ${region}, last written at ${timeText(read.until)}. Since the backup: deletions ${read.deletions}, new passwords ${read.passwords}.`;
-      const fault = `the journal of ${region} ${lack}, so deleted accounts and replaced passwords may come back`;
-      if (thoughUnrecorded) return `WARNING: ${fault}.`;
-      throw new ClusterRefused(`${fault}: pass --though-unrecorded to restore anyway`);
+      const problem = `the journal of ${region} ${lack}, so deleted accounts and replaced passwords may come back`;
+      if (thoughUnrecorded) return `WARNING: ${problem}.`;
+      throw new ClusterRefused(`${problem}: pass --though-unrecorded to restore anyway`);
     }),
   );
   const empty = plan.nodes.filter(({ name }) => !set.backups.has(name)).map(({ name }) => name);
@@ -125,9 +131,10 @@ async function ofRing(
     summary: () => ({ dryRun, backup: set.name }),
     skipLock: true,
     run: () =>
-      restoreRing(set, {
+      restoreCluster(set, {
         ...context,
-        close: ({ wasClosed }) => closeRing(context, { at: set.at, thoughUnrecorded: thoughUnrecorded || wasClosed }),
+        close: ({ wasClosed }) =>
+          closeCluster(context, { at: set.at, thoughUnrecorded: thoughUnrecorded || wasClosed }),
         open: (members) => openRestored({ ...context, plan: members }, { at: set.at, thoughUnrecorded }),
       }),
     outcome: () =>

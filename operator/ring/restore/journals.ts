@@ -3,20 +3,20 @@
 import { explain } from '../../../app/operator/explain.ts';
 import { textOf } from '../../../app/storage/cassandra/columns.ts';
 import { createEventFeed, cursorAt } from '../../../app/storage/cassandra/events.ts';
-import type { RingClient } from '../../../app/storage/cassandra/ring-client.ts';
+import type { CassandraClient } from '../../../app/storage/cassandra/ring-client.ts';
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
 import { entriesOf } from '../../../app/storage/journal/entries.ts';
 import { JOURNAL_READER, openJournal } from '../../../app/storage/journal/journal.ts';
 import { JOURNAL_DAYS } from '../../../lib/names.ts';
-import type { RingTarget } from '../../cluster/target.ts';
-import type { Need } from '../status/needs.ts';
+import type { ClusterTarget } from '../../cluster/target.ts';
+import type { NodeProblem } from '../status/needs.ts';
 import { withStore } from './operator-store.ts';
 
 const DAY_MS = 86_400_000;
 /** Dbwriters write a heartbeat every five minutes. */
-const SILENT_MS_MAX = 3_600_000;
+const STALE_AFTER_MS = 3_600_000;
 /** Dbwriters can fill a gap from the event feed, which retains a month. */
-const CAUGHT_UP_MS_MAX = 28 * DAY_MS;
+const MAX_GAP_MS = 28 * DAY_MS;
 const EVENTS_AT_ONCE = 500;
 
 interface Summary {
@@ -38,7 +38,7 @@ export async function readSummary(
   { from, now }: { readonly from: number; readonly now: number },
 ): Promise<Summary | undefined> {
   if (now - from > (JOURNAL_DAYS - 1) * DAY_MS) return undefined;
-  const since = from - SILENT_MS_MAX;
+  const since = from - STALE_AFTER_MS;
   // Entries can be duplicated.
   const [deleted, changed] = [new Set<string>(), new Set<string>()];
   let until = 0;
@@ -53,17 +53,17 @@ export async function readSummary(
   const [first, ...later] = beats.sort((one, other) => one - other);
   if (first === undefined) return undefined;
   const isYounger = first > from;
-  const silences = isYounger ? [now - from] : [...later, now].map((at, index) => at - (beats[index] ?? at));
-  if (silences.some((ms) => ms > CAUGHT_UP_MS_MAX)) return undefined;
+  const gaps = isYounger ? [now - from] : [...later, now].map((at, index) => at - (beats[index] ?? at));
+  if (gaps.some((ms) => ms > MAX_GAP_MS)) return undefined;
   return { until, deletions: deleted.size, passwords: changed.size, isYounger };
 }
 
 /** Reports the regions whose journal is stale or unreadable, which would block a restore. */
-export async function silentJournals(
-  { journals }: Pick<RingTarget, 'journals'>,
+export async function findStaleJournals(
+  { journals }: Pick<ClusterTarget, 'journals'>,
   now: number,
-): Promise<readonly Need[]> {
-  const needs: Need[] = [];
+): Promise<readonly NodeProblem[]> {
+  const needs: NodeProblem[] = [];
   for (const [region, place] of journals) {
     const what = await readSummary(place, { from: now, now }).then(
       (summary) => (summary === undefined ? 'has not written its journal for an hour' : undefined),
@@ -79,15 +79,15 @@ export async function silentJournals(
  * @param from time of the backup, in ms.
  * @throws StoreUnavailable; Error if events may be missing.
  */
-export async function completeJournals(target: RingTarget, from: number): Promise<void> {
+export async function completeJournals(target: ClusterTarget, from: number): Promise<void> {
   const starts = new Map<string, string>();
   for (const [region, place] of target.journals) {
     // If the journal is unreadable, the append below fails too and reports the error.
     const summary = await readSummary(place, { from, now: Date.now() }).catch(() => undefined);
-    if (summary?.isYounger !== false) starts.set(region, cursorAt(from - SILENT_MS_MAX));
+    if (summary?.isYounger !== false) starts.set(region, cursorAt(from - STALE_AFTER_MS));
   }
   // Read at LOCAL_QUORUM first, so that those events are saved even if another region is down.
-  for (const reading of [(client: RingClient) => client, strictly])
+  for (const reading of [(client: CassandraClient) => client, withStrictReads])
     for (const [region, place] of target.journals)
       await withStore(target, region, (_store, client) =>
         copyFeed(reading(client), { region, place, start: starts.get(region) }),
@@ -96,7 +96,7 @@ export async function completeJournals(target: RingTarget, from: number): Promis
 
 /** @param start a feed cursor, or undefined to continue from the dbwriters' position. */
 async function copyFeed(
-  client: RingClient,
+  client: CassandraClient,
   { region, place, start }: { readonly region: string; readonly place: string; readonly start: string | undefined },
 ): Promise<void> {
   const journal = openJournal(place);
@@ -111,7 +111,7 @@ async function copyFeed(
 }
 
 /** Reads events at EACH_QUORUM. Wraps errors, because the feed would silently treat StoreUnavailable as its end. */
-function strictly(client: RingClient): RingClient {
+function withStrictReads(client: CassandraClient): CassandraClient {
   const fail = (cause: unknown) => Promise.reject(new Error('the event feed could only be read in part', { cause }));
   const everywhere: readonly string[] = [STATEMENTS.eventHoursFrom, STATEMENTS.eventsAfter];
   return {

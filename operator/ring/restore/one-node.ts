@@ -3,22 +3,22 @@
  * before it joins.
  */
 
-import { AWAY_DAYS_MAX } from '../../../app/cassandra-node/configuration/volume.ts';
+import { MAX_DOWNTIME_DAYS } from '../../../app/cassandra-node/configuration/volume.ts';
 import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
 import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
 import type { Backup } from '../../cluster/target.ts';
 import type { OperationContext } from '../operation.ts';
 import { repairAll, repairNode } from '../repair/steps.ts';
-import { requireOthers } from '../require-well.ts';
+import { requireHealthyPeers } from '../require-well.ts';
 import { wasInterruptedAt } from '../resume-state.ts';
-import { rewriteFiles } from '../rewrite-files.ts';
+import { rewriteSstables } from '../rewrite-files.ts';
 import { STEPS } from '../step-names.ts';
 import { awaitStep } from '../steps.ts';
-import { faultsOf, statusAtStart } from '../survey.ts';
-import { giveVolume, isAt, prepareVolumes, reachMachine, refuseHalfRestored } from './volumes.ts';
+import { describeUnhealthy, statusAtStart } from '../survey.ts';
+import { isAtStage, prepareVolumes, readRestoreState, refuseHalfRestored, switchVolume } from './volumes.ts';
 
 const DAY_MS = 86_400_000;
-const INSTEAD = 'choose a newer backup, or use picl-idp ring replace --new-volume, which needs none';
+const ALTERNATIVES = 'choose a newer backup, or use picl-idp ring replace --new-volume, which needs none';
 
 /**
  * Resumable: progress is derived from the resume state and the node's volume.
@@ -29,21 +29,22 @@ export async function restoreNode(node: PlannedNode, backup: Backup, context: Op
   const { plan, hosts, lock } = context;
   const { name } = node;
   const others = plan.nodes.filter((one) => one !== node);
-  await requireOthers(others, { ...context, name });
+  await requireHealthyPeers(others, { ...context, name });
   const repaired = `restore:repaired:${name}:${backup.id}` as const;
-  const volume = await reachMachine(node, context);
+  const volume = await readRestoreState(node, context);
   // Also check health, because a node that has just joined may still have its join mode.
-  const isAside = isAt(volume, backup, 'restore-node') && (await faultsOf(hosts, [node])) !== undefined;
+  const isUnjoined =
+    isAtStage(volume, backup, 'restore-node') && (await describeUnhealthy(hosts, [node])) !== undefined;
   // Repair again if the node has not joined, because the recorded repair could be arbitrarily old.
-  if (!wasInterruptedAt(lock, repaired) || isAside) {
+  if (!wasInterruptedAt(lock, repaired) || isUnjoined) {
     await refuseHalfRestored(hosts, others);
     await refuseStale(backup.at, others, context);
     const hostId = await hostIdOf(node, others, context);
     await lock?.record(`restore:restoring:${name}`);
-    if (!isAside) {
-      if (!isAt(volume, backup, 'waits')) {
+    if (!isUnjoined) {
+      if (!isAtStage(volume, backup, 'waits')) {
         await prepareVolumes([{ node, backup }], context);
-        await giveVolume(node, backup, context);
+        await switchVolume(node, backup, context);
       }
       // A recent snapshot can hold old data, because a node's volume is also backed up while the node is down.
       await refuseStale((await hosts.ask(node, 'restore-look')).memberAt, others, context);
@@ -54,7 +55,7 @@ export async function restoreNode(node: PlannedNode, backup: Backup, context: Op
       const { live, schemaVersions, hostId: restored } = await statusAtStart(hosts, node);
       // A node that was removed and added again has a new host ID and different ranges.
       if (restored !== hostId)
-        throw new ClusterRefused(`the backup is of a node that has since left the cluster: ${INSTEAD}`);
+        throw new ClusterRefused(`the backup is of a node that has since left the cluster: ${ALTERNATIVES}`);
       if ((await hosts.ask(node, 'restore-meet')).state === 'starting') return 'Cassandra is starting';
       if (!others.every(({ address }) => live.includes(address))) return 'the node does not see all its peers';
       return Object.keys(schemaVersions).length === 1 ? undefined : "the node still has the backup's schema";
@@ -66,12 +67,12 @@ export async function restoreNode(node: PlannedNode, backup: Backup, context: Op
     // The node may have restarted since its repair, which isolates it again.
     if ((await hosts.ask(node, 'restore-meet')).state === 'starting') return 'Cassandra is starting';
     await hosts.ask(node, 'join');
-    return faultsOf(hosts, plan.nodes);
+    return describeUnhealthy(hosts, plan.nodes);
   });
   await repairNode(STEPS.postRepair(name), node, context);
   // The backup may predate `ring add` and hold ranges that the node no longer owns. Repairs skip those ranges, and a
   // later `ring remove` would make their stale data live again.
-  await rewriteFiles(node, 'cleanup', context);
+  await rewriteSstables(node, 'cleanup', context);
 }
 
 /** Rejects data that is too old, because a repair would spread it to the peers. @param at time of the data, in ms. */
@@ -80,14 +81,14 @@ async function refuseStale(
   others: readonly PlannedNode[],
   { hosts, clock }: OperationContext,
 ): Promise<void> {
-  if (clock.now() - at > AWAY_DAYS_MAX * DAY_MS)
+  if (clock.now() - at > MAX_DOWNTIME_DAYS * DAY_MS)
     throw new ClusterRefused(
-      `the backup is not of a node that was up in the last ${AWAY_DAYS_MAX} days, and could resurrect deleted data: ${INSTEAD}`,
+      `the backup is not of a node that was up in the last ${MAX_DOWNTIME_DAYS} days, and could resurrect deleted data: ${ALTERNATIVES}`,
     );
   const volumes = await Promise.all(others.map((other) => hosts.ask(other, 'restore-look')));
   if (volumes.some(({ ringRestoredAt }) => ringRestoredAt > at))
     throw new ClusterRefused(
-      `this backup predates a full-cluster restore, and has the sessions that the restore revoked: ${INSTEAD}`,
+      `this backup predates a full-cluster restore, and has the sessions that the restore revoked: ${ALTERNATIVES}`,
     );
 }
 

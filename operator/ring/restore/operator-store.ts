@@ -5,9 +5,9 @@
 
 import { connectAsOperator } from '../../../app/operator/cluster/ring-session.ts';
 import { createMicrosecondClock } from '../../../app/storage/cassandra/clock.ts';
-import { createRingClient, type RingClient } from '../../../app/storage/cassandra/ring-client.ts';
+import { type CassandraClient, createCassandraClient } from '../../../app/storage/cassandra/ring-client.ts';
 import { createCassandraStore } from '../../../app/storage/cassandra/store.ts';
-import type { RingTarget } from '../../cluster/target.ts';
+import type { ClusterTarget } from '../../cluster/target.ts';
 
 const REQUESTS_MAX = 1024;
 /** Allows for a port forward from a distant network. */
@@ -15,12 +15,12 @@ const REQUEST_MS_MAX = 15_000;
 
 /** @param region the region whose event feed the store reads. @throws LoginRefused, StoreUnavailable */
 export async function withStore<Result>(
-  target: RingTarget,
+  target: ClusterTarget,
   region: string,
-  use: (store: ReturnType<typeof createCassandraStore>, client: RingClient) => Promise<Result>,
+  use: (store: ReturnType<typeof createCassandraStore>, client: CassandraClient) => Promise<Result>,
 ): Promise<Result> {
   const connection = await connectAsOperator(target.contact, await target.login('operator'));
-  const client = createRingClient({
+  const client = createCassandraClient({
     driver: { client: connection.client, nodes: () => [], dataCentres: () => [], shutdown: connection.close },
     dataCentre: region,
     roleSecret: 'ring-role/operator',

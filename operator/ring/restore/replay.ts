@@ -1,12 +1,12 @@
 /** Applies journal entries to restored accounts. Replay is idempotent and independent of order. */
 
-import { type CredentialSteps, endCredentials } from '../../../app/storage/end-credentials.ts';
+import { type CredentialOperations, revokeServiceCredentials } from '../../../app/storage/end-credentials.ts';
 import type { JournalEntry } from '../../../app/storage/journal/entries.ts';
 import type { AccountStore } from '../../../app/storage/ports.ts';
 import { FORCED_RESET_SALT } from '../../../app/storage/records.ts';
 
-interface ReplayParts {
-  readonly store: CredentialSteps &
+interface ReplayDeps {
+  readonly store: CredentialOperations &
     Pick<AccountStore, 'sealedAccountByUid' | 'deleteAccount' | 'markVerified' | 'setPassword'>;
   readonly accountsHost: string;
   readonly now: () => number;
@@ -19,12 +19,12 @@ export type Replayed = 'deleted' | 'verified' | 'mustReset';
  */
 export async function replayEntry(
   entry: JournalEntry,
-  { store, accountsHost, now }: ReplayParts,
+  { store, accountsHost, now }: ReplayDeps,
 ): Promise<Replayed | undefined> {
   if (entry.kind === 'heartbeat') return undefined;
   const details: Record<string, number> = 'generation' in entry ? { generation: entry.generation } : {};
   // Clients may still hold certificates and access tokens that were issued before this event.
-  await endCredentials(store, { ...entry, details }, accountsHost);
+  await revokeServiceCredentials(store, { ...entry, details }, accountsHost);
   const account = await store.sealedAccountByUid(entry.uid, { clientAddress: 'operator' });
   if (account === undefined) return undefined;
   const events = [] as const;
@@ -32,9 +32,13 @@ export async function replayEntry(
     case 'delete': {
       // Publish the event again. Attached services may have missed the last deletions, and would otherwise keep those
       // users' data.
-      const told = [{ kind: 'delete', uid: entry.uid, at: entry.at, details }] as const;
+      const deleteEvents = [{ kind: 'delete', uid: entry.uid, at: entry.at, details }] as const;
       // Use the current time, so that the deletion marker outlives a backup taken during the restore.
-      const deleted = await store.deleteAccount(account, { deadAt: now(), onlyUnverified: false, events: told });
+      const deleted = await store.deleteAccount(account, {
+        deadAt: now(),
+        onlyUnverified: false,
+        events: deleteEvents,
+      });
       return deleted === 'deleted' ? deleted : undefined;
     }
     case 'verified':

@@ -1,27 +1,27 @@
 /** Creates, switches and inspects node volumes during a restore. Each volume records its restore stage. */
 
-import type { NodeAnswer } from '../../../app/cassandra-node/commands/table.ts';
-import { ClusterRefused, gate } from '../../../app/operator/cluster/gate.ts';
-import { CommandUnknown, type RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
+import type { NodeResult } from '../../../app/cassandra-node/commands/table.ts';
+import { ClusterRefused, waitForCondition } from '../../../app/operator/cluster/gate.ts';
+import { type ClusterHosts, CommandUnknown } from '../../../app/operator/cluster/ring-hosts.ts';
 import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
 import { explain } from '../../../app/operator/explain.ts';
 import type { Backup } from '../../cluster/target.ts';
 import { STEPS } from '../step-names.ts';
-import { MACHINE_MS_MAX, type StepContext, takeStep } from '../steps.ts';
+import { INSTANCE_TIMEOUT_MS, runStep, type StepContext } from '../steps.ts';
 
-export type RestoreState = NodeAnswer<'restore-look'>;
+export type RestoreState = NodeResult<'restore-look'>;
 
 /**
  * Reads a node's restore state, starting its instance if necessary.
  * @throws ClusterRefused if the node's release would start on a backup without admission.
  */
-export async function reachMachine(
+export async function readRestoreState(
   node: PlannedNode,
   { hosts, clock, onProgress }: StepContext,
 ): Promise<RestoreState> {
   const step = STEPS.inspectVolume(node.name);
   const onWaiting = (detail: string) => onProgress({ ...step, state: 'waiting', detail });
-  await gate({ what: step.title, msMax: MACHINE_MS_MAX, clock, onWaiting }, async () => {
+  await waitForCondition({ what: step.title, msMax: INSTANCE_TIMEOUT_MS, clock, onWaiting }, async () => {
     await hosts.ask(node, 'restore-look').catch(async (error: unknown) => {
       if (error instanceof CommandUnknown)
         throw new ClusterRefused(
@@ -45,7 +45,7 @@ interface WantedVolume {
 export async function prepareVolumes(wanted: readonly WantedVolume[], context: StepContext): Promise<void> {
   const { hosts } = context;
   if (hosts.prepareVolume === undefined || wanted.length === 0) return;
-  await takeStep(STEPS.createVolumes(wanted.map(({ node }) => node.name).join(', ')), context, async () => {
+  await runStep(STEPS.createVolumes(wanted.map(({ node }) => node.name).join(', ')), context, async () => {
     const results = await Promise.allSettled(wanted.map(({ node, backup }) => hosts.prepareVolume?.(node, backup?.id)));
     const errors = results.flatMap((result) => (result.status === 'rejected' ? [explain(result.reason)] : []));
     if (errors.length > 0) throw new Error(errors.join('\n'));
@@ -56,31 +56,31 @@ export async function prepareVolumes(wanted: readonly WantedVolume[], context: S
  * Switches a node to a new volume, and waits until its new instance is ready for admission.
  * @param backup undefined for an empty volume.
  */
-export function giveVolume(node: PlannedNode, backup: Backup | undefined, context: StepContext): Promise<void> {
+export function switchVolume(node: PlannedNode, backup: Backup | undefined, context: StepContext): Promise<void> {
   const { hosts, clock } = context;
   const step = backup === undefined ? STEPS.attachEmpty(node.name) : STEPS.attachBackup(node.name, backup.id);
-  return takeStep(step, context, async (onWaiting) => {
+  return runStep(step, context, async (onWaiting) => {
     // The launch template may have an older release. Check the next instance before it gets the backup.
     if (!(await hosts.machine(node)).isCurrent) {
       await hosts.renew(node);
-      await gate({ what: step.title, msMax: MACHINE_MS_MAX, clock, onWaiting }, async () =>
+      await waitForCondition({ what: step.title, msMax: INSTANCE_TIMEOUT_MS, clock, onWaiting }, async () =>
         (await hosts.machine(node)).isCurrent ? undefined : 'the old instance is terminating',
       );
-      await reachMachine(node, context);
+      await readRestoreState(node, context);
     }
     await hosts.newVolume(node, backup?.id);
-    await gate({ what: step.title, msMax: MACHINE_MS_MAX, clock, onWaiting }, async () => {
+    await waitForCondition({ what: step.title, msMax: INSTANCE_TIMEOUT_MS, clock, onWaiting }, async () => {
       const isThere =
         backup === undefined
           ? (await hosts.admit(node)) === 'empty'
-          : isAt(await hosts.ask(node, 'restore-look'), backup, 'waits');
+          : isAtStage(await hosts.ask(node, 'restore-look'), backup, 'waits');
       return isThere ? undefined : 'the new volume is not attached yet';
     });
   });
 }
 
 /** Whether the volume was created from the backup and is at one of the given stages. */
-export function isAt(
+export function isAtStage(
   volume: RestoreState,
   backup: Backup | undefined,
   ...stages: readonly RestoreState['stage'][]
@@ -89,7 +89,10 @@ export function isAt(
 }
 
 /** @throws ClusterRefused if a full restore is unfinished; Error if a node does not respond. */
-export async function refuseHalfRestored(hosts: Pick<RingHosts, 'ask'>, nodes: readonly PlannedNode[]): Promise<void> {
+export async function refuseHalfRestored(
+  hosts: Pick<ClusterHosts, 'ask'>,
+  nodes: readonly PlannedNode[],
+): Promise<void> {
   const stageOf = (node: PlannedNode) =>
     hosts.ask(node, 'restore-look').then(
       ({ stage }) => stage,

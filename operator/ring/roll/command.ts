@@ -1,11 +1,11 @@
 /** `picl-idp ring roll`: lists the nodes that need a restart, and restarts them after confirmation. */
 
-import type { RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
+import type { ClusterPlan } from '../../../app/operator/cluster/ring-plan.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { type OperationOptions, runOperation, type Terminal } from '../operation.ts';
-import { type NodeReport, surveyRing } from '../survey.ts';
-import { nodesAskedFor, type RollWish, whyRestart } from './renewals.ts';
-import { notWell, type RollProgress, rollRing } from './roll.ts';
+import { type NodeReport, surveyNodes } from '../survey.ts';
+import { type RollSelection, restartReason, selectNodes } from './renewals.ts';
+import { type RollProgress, rollingRestart, unhealthyError } from './roll.ts';
 
 export interface RollOptions extends OperationOptions {
   readonly node?: string;
@@ -15,9 +15,9 @@ export interface RollOptions extends OperationOptions {
 }
 
 /** Estimated time from terminating an instance until Cassandra serves on its replacement. */
-export const MINUTES_EACH = 5;
+export const MINUTES_PER_RESTART = 5;
 
-/** @throws the errors of `runOperation` and `rollRing`. */
+/** @throws the errors of `runOperation` and `rollingRestart`. */
 export async function rollAndPrint(
   environment: string | undefined,
   options: RollOptions,
@@ -28,14 +28,14 @@ export async function rollAndPrint(
   let unhealthy: readonly NodeReport[] = [];
   try {
     await runOperation(environment, { ...options, ...terminal }, async ({ plan, hosts, clock }) => {
-      const selection: RollWish = {
+      const selection: RollSelection = {
         node,
         startedBefore: options.startedBefore ?? (all || node !== undefined ? clock.now() : undefined),
       };
-      const selected = nodesAskedFor(plan, selection).map(({ name }) => name);
-      const reports = await surveyRing(hosts, plan.nodes);
+      const selected = selectNodes(plan, selection).map(({ name }) => name);
+      const reports = await surveyNodes(hosts, plan.nodes);
       const due = reports.filter(
-        (report) => selected.includes(report.node.name) && whyRestart(report, selection) !== undefined,
+        (report) => selected.includes(report.node.name) && restartReason(report, selection) !== undefined,
       );
       unhealthy = reports.filter(({ fault }) => fault !== undefined);
       let restarted: readonly string[] | undefined;
@@ -46,14 +46,14 @@ export async function rollAndPrint(
         downNodes: unhealthy.map((report) => report.node),
         onLockProgress: (state, detail) => print({ node: 'the ring', state, detail }),
         run: async (context) => {
-          restarted = await rollRing({ ...context, selection, onProgress: print });
+          restarted = await rollingRestart({ ...context, selection, onProgress: print });
         },
         outcome: () => `restarted ${restarted?.join(', ') || 'nothing: another run already did'}`,
       };
     });
   } catch (error) {
     // The lock needs a global quorum. Naming the unhealthy nodes is more useful than the quorum error.
-    throw unhealthy.length > 0 && error instanceof StoreUnavailable ? notWell(unhealthy, error) : error;
+    throw unhealthy.length > 0 && error instanceof StoreUnavailable ? unhealthyError(unhealthy, error) : error;
   }
 }
 
@@ -63,25 +63,26 @@ const REPLICAS_TO_SPARE = 3;
 interface Announced {
   readonly reports: readonly NodeReport[];
   readonly due: readonly NodeReport[];
-  readonly selection: RollWish;
+  readonly selection: RollSelection;
 }
 
-function* announcement(plan: RingPlan, { reports, due, selection }: Announced): Iterable<string> {
+function* announcement(plan: ClusterPlan, { reports, due, selection }: Announced): Iterable<string> {
   const ring = plan.name;
   if (due.length === 0) {
     yield `${ring}: no Cassandra node needs a restart; pass --all to restart them anyway`;
     return;
   }
-  const minutes = due.length * MINUTES_EACH;
+  const minutes = due.length * MINUTES_PER_RESTART;
   yield `${ring}: ${due.length} of ${reports.length} Cassandra nodes will restart, one at a time. Expect about ${minutes} minutes on AWS.`;
-  for (const report of due) yield `${report.node.name}: ${whyRestart(report, selection)}`;
+  for (const report of due) yield `${report.node.name}: ${restartReason(report, selection)}`;
   for (const { node, fault } of reports) if (fault !== undefined) yield `UNHEALTHY: ${node.name}: ${fault}`;
-  const alone = plan.dataCentres.filter(
+  const withoutRedundancy = plan.dataCentres.filter(
     ({ name, holds, replicationFactor: replicas }) =>
       holds === 'everything' && replicas < REPLICAS_TO_SPARE && due.some(({ node }) => node.dataCentre === name),
   );
-  if (alone.length === 0) yield 'The service stays available: only one of three replicas is down at a time.';
-  for (const { name, replicationFactor } of alone) {
+  if (withoutRedundancy.length === 0)
+    yield 'The service stays available: only one of three replicas is down at a time.';
+  for (const { name, replicationFactor } of withoutRedundancy) {
     yield `DOWNTIME in ${name} during each restart: a replication factor of ${replicationFactor} leaves no quorum`;
   }
   if (selection.startedBefore !== undefined && selection.node === undefined) {

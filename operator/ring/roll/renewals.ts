@@ -1,10 +1,10 @@
 /** Selects the nodes for a rolling restart, and orders them. */
 
-import type { PlannedNode, RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
-import { nodeNamed } from '../node-named.ts';
+import type { ClusterPlan, PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
+import { findNode } from '../node-named.ts';
 import type { NodeReport } from '../survey.ts';
 
-export interface RollWish {
+export interface RollSelection {
   /** Restarts only this node. @default every node with pending changes */
   readonly node?: string | undefined;
   /** Also restarts nodes that started before this time, in ms. @default none */
@@ -12,7 +12,7 @@ export interface RollWish {
 }
 
 /** The witness goes first, so that a bad image fails where it serves no clients. The rest follow by region and rack. */
-function rollOrder({ dataCentres, nodes }: RingPlan): readonly PlannedNode[] {
+function rollOrder({ dataCentres, nodes }: ClusterPlan): readonly PlannedNode[] {
   const witnesses = dataCentres.filter(({ holds }) => holds === 'claims');
   const serving = dataCentres.filter(({ holds }) => holds === 'everything');
   return [...witnesses, ...serving].flatMap(({ name }) => {
@@ -22,12 +22,12 @@ function rollOrder({ dataCentres, nodes }: RingPlan): readonly PlannedNode[] {
 }
 
 /** Returns the candidate nodes. @throws ClusterRefused for an unknown node name. */
-export function nodesAskedFor(plan: RingPlan, { node }: RollWish): readonly PlannedNode[] {
-  return node === undefined ? rollOrder(plan) : [nodeNamed(plan, node)];
+export function selectNodes(plan: ClusterPlan, { node }: RollSelection): readonly PlannedNode[] {
+  return node === undefined ? rollOrder(plan) : [findNode(plan, node)];
 }
 
 /** Returns why a node needs a restart, or undefined if it needs none. */
-export function whyRestart({ machine, overview }: NodeReport, { startedBefore }: RollWish): string | undefined {
+export function restartReason({ machine, overview }: NodeReport, { startedBefore }: RollSelection): string | undefined {
   const settings = overview?.waitsForRestart ?? [];
   if (machine?.isCurrent === false) return 'the launch template changed';
   if (settings.length > 0) return `pending settings: ${settings.join(', ')}`;

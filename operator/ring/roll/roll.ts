@@ -1,13 +1,13 @@
 /** Rolling restart. Each node must rejoin, be seen by all peers and receive its hints before the next one stops. */
 
-import { type Clock, ClusterRefused, gate } from '../../../app/operator/cluster/gate.ts';
-import type { RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
-import type { PlannedNode, RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
+import { type Clock, ClusterRefused, waitForCondition } from '../../../app/operator/cluster/gate.ts';
+import type { ClusterHosts } from '../../../app/operator/cluster/ring-hosts.ts';
+import type { ClusterPlan, PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
 import type { ClusterLock } from '../lock.ts';
 import { wasInterruptedAt } from '../resume-state.ts';
-import { MACHINE_MS_MAX } from '../steps.ts';
-import { faultsOf, type NodeReport, statusAtStart, surveyRing } from '../survey.ts';
-import { nodesAskedFor, type RollWish, whyRestart } from './renewals.ts';
+import { INSTANCE_TIMEOUT_MS } from '../steps.ts';
+import { describeUnhealthy, type NodeReport, statusAtStart, surveyNodes } from '../survey.ts';
+import { type RollSelection, restartReason, selectNodes } from './renewals.ts';
 
 export interface RollProgress {
   readonly node: string;
@@ -19,10 +19,10 @@ export interface RollProgress {
 }
 
 export interface RollContext {
-  readonly plan: RingPlan;
-  readonly hosts: RingHosts;
+  readonly plan: ClusterPlan;
+  readonly hosts: ClusterHosts;
   readonly clock: Clock;
-  readonly selection: RollWish;
+  readonly selection: RollSelection;
   /** Undefined if the lock table cannot be created. */
   readonly lock: ClusterLock | undefined;
   readonly onProgress: (progress: RollProgress) => void;
@@ -33,23 +33,23 @@ const SETTLED_MS_MAX = 20_000;
 /** Allows for several minutes of hints, replayed at 1.3 MiB/s from each peer. */
 const HINTS_MS_MAX = 60 * 60_000;
 /** Cassandra dispatches hints every ten seconds, and must close the current hint file before sending it. */
-const HINTS_SEEN_MS = 21_000;
+const HINT_DISPATCH_MS = 21_000;
 
 /**
  * Safe to rerun after a failure or an interruption.
  * @returns the names of the restarted nodes.
  * @throws ClusterRefused if another node is unhealthy; GateClosed if a node does not rejoin.
  */
-export async function rollRing(context: RollContext): Promise<readonly string[]> {
+export async function rollingRestart(context: RollContext): Promise<readonly string[]> {
   const { plan, hosts, selection, lock, onProgress } = context;
-  await awaitLeft(context);
+  await finishInterruptedRestart(context);
   const restarted: string[] = [];
-  for (const node of nodesAskedFor(plan, selection)) {
-    const reports = await settled(context, node);
+  for (const node of selectNodes(plan, selection)) {
+    const reports = await waitForHealthyPeers(context, node);
     const own = reports.find((report) => report.node.name === node.name);
-    const why = own && whyRestart(own, selection);
+    const why = own && restartReason(own, selection);
     // An unresponsive node cannot report whether it has pending changes.
-    if (own !== undefined && own.overview === undefined && why === undefined) throw notWell([own]);
+    if (own !== undefined && own.overview === undefined && why === undefined) throw unhealthyError([own]);
     if (own === undefined || why === undefined) {
       onProgress({ node: node.name, state: 'needs nothing' });
       continue;
@@ -59,9 +59,9 @@ export async function rollRing(context: RollContext): Promise<readonly string[]>
     const begunAt = context.clock.now();
     // If the node has no instance, starting one is enough.
     await (own.machine === undefined ? hosts.raise(node) : hosts.renew(node));
-    await back(context, { node, formerId: own.machine?.id });
+    await waitForRejoin(context, { node, formerId: own.machine?.id });
     const seconds = Math.round((context.clock.now() - begunAt) / 1000);
-    await caughtUp(context, node);
+    await waitForHints(context, node);
     await lock?.record('');
     onProgress({ node: node.name, state: 'done', seconds });
     restarted.push(node.name);
@@ -70,13 +70,13 @@ export async function rollRing(context: RollContext): Promise<readonly string[]>
 }
 
 /** Waits for the node that an interrupted run was restarting. */
-async function awaitLeft(context: RollContext): Promise<void> {
+async function finishInterruptedRestart(context: RollContext): Promise<void> {
   const { plan, lock, selection } = context;
   const node = plan.nodes.find(({ name }) => wasInterruptedAt(lock, `roll:restarting:${name}`));
   // If the operator named that node explicitly, restart it instead of waiting.
   if (node === undefined || node.name === selection.node) return;
-  await back(context, { node });
-  await caughtUp(context, node);
+  await waitForRejoin(context, { node });
+  await waitForHints(context, node);
 }
 
 /**
@@ -84,20 +84,23 @@ async function awaitLeft(context: RollContext): Promise<void> {
  * @returns reports for all nodes.
  * @throws ClusterRefused naming the unhealthy nodes.
  */
-async function settled({ plan, hosts, clock }: RollContext, except: PlannedNode): Promise<readonly NodeReport[]> {
+async function waitForHealthyPeers(
+  { plan, hosts, clock }: RollContext,
+  except: PlannedNode,
+): Promise<readonly NodeReport[]> {
   const until = clock.now() + SETTLED_MS_MAX;
   for (;;) {
-    const reports = await surveyRing(hosts, plan.nodes);
-    const away = reports.filter(({ node, fault }) => node.name !== except.name && fault !== undefined);
-    if (away.length === 0) return reports;
-    if (clock.now() >= until) throw notWell(away);
+    const reports = await surveyNodes(hosts, plan.nodes);
+    const unhealthy = reports.filter(({ node, fault }) => node.name !== except.name && fault !== undefined);
+    if (unhealthy.length === 0) return reports;
+    if (clock.now() >= until) throw unhealthyError(unhealthy);
     await clock.sleep(1000);
   }
 }
 
 /** Builds the error that lists the unhealthy nodes. */
-export function notWell(away: readonly NodeReport[], cause?: Error): ClusterRefused {
-  const faults = away.map(({ node, fault }) => `${node.name}: ${fault}`);
+export function unhealthyError(unhealthy: readonly NodeReport[], cause?: Error): ClusterRefused {
+  const faults = unhealthy.map(({ node, fault }) => `${node.name}: ${fault}`);
   return new ClusterRefused(
     `cannot restart a node while another is unhealthy: ${faults.join('; ')}; fix it, then run this command again`,
     { cause },
@@ -105,36 +108,39 @@ export function notWell(away: readonly NodeReport[], cause?: Error): ClusterRefu
 }
 
 /** Waits until the node has rejoined. @param formerId the instance that must have terminated. */
-async function back(
+async function waitForRejoin(
   { plan, hosts, clock, onProgress }: RollContext,
   { node, formerId }: { readonly node: PlannedNode; readonly formerId?: string | undefined },
 ): Promise<void> {
   const onWaiting = (detail: string) => onProgress({ node: node.name, state: 'waiting', detail });
-  await gate({ what: `${node.name} back in the cluster`, msMax: MACHINE_MS_MAX, clock, onWaiting }, async () => {
-    const { id } = await hosts.machine(node);
-    if (id === formerId) return `the old instance ${id} is terminating`;
-    // Poll only this node until it is NORMAL, and only then survey the cluster.
-    const { operationMode } = await statusAtStart(hosts, node);
-    if (operationMode !== 'NORMAL') return `it is ${operationMode}`;
-    return faultsOf(hosts, plan.nodes);
-  });
+  await waitForCondition(
+    { what: `${node.name} back in the cluster`, msMax: INSTANCE_TIMEOUT_MS, clock, onWaiting },
+    async () => {
+      const { id } = await hosts.machine(node);
+      if (id === formerId) return `the old instance ${id} is terminating`;
+      // Poll only this node until it is NORMAL, and only then survey the cluster.
+      const { operationMode } = await statusAtStart(hosts, node);
+      if (operationMode !== 'NORMAL') return `it is ${operationMode}`;
+      return describeUnhealthy(hosts, plan.nodes);
+    },
+  );
 }
 
 /** Waits until all peers have delivered their hints to the node. */
-async function caughtUp({ plan, hosts, clock, onProgress }: RollContext, node: PlannedNode): Promise<void> {
+async function waitForHints({ plan, hosts, clock, onProgress }: RollContext, node: PlannedNode): Promise<void> {
   const onWaiting = (detail: string) => onProgress({ node: node.name, state: 'waiting', detail });
-  const seenAt = clock.now() + HINTS_SEEN_MS;
-  await gate({ what: `hints for ${node.name}`, msMax: HINTS_MS_MAX, clock, onWaiting }, async () => {
-    const reports = await surveyRing(hosts, plan.nodes);
+  const seenAt = clock.now() + HINT_DISPATCH_MS;
+  await waitForCondition({ what: `hints for ${node.name}`, msMax: HINTS_MS_MAX, clock, onWaiting }, async () => {
+    const reports = await surveyNodes(hosts, plan.nodes);
     const hostId = reports.find((report) => report.node.name === node.name)?.overview?.status?.hostId ?? '';
-    const holding = reports.filter(({ overview }) => mayHold(overview, { hostId, isSeen: clock.now() >= seenAt }));
+    const holding = reports.filter(({ overview }) => mayHaveHints(overview, { hostId, isSeen: clock.now() >= seenAt }));
     if (holding.length === 0) return undefined;
     return `${holding.map((report) => report.node.name).join(', ')} may still have hints for it`;
   });
 }
 
 /** An open hint file is not listed as pending for a node, but it does count toward the bytes on disk. */
-function mayHold(
+function mayHaveHints(
   overview: NodeReport['overview'],
   { hostId, isSeen }: { readonly hostId: string; readonly isSeen: boolean },
 ): boolean {

@@ -1,12 +1,12 @@
 /** `picl-idp ring status`: reports on every Cassandra node, including nodes that are down. */
 
 import { explain } from '../../../app/operator/explain.ts';
-import { EXIT_FAULT, EXIT_OK, type Output } from '../../../app/operator/options.ts';
-import { type Backup, type Backups, openTarget, type RingTarget } from '../../cluster/target.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../../app/operator/options.ts';
+import { type Backup, type Backups, type ClusterTarget, openTarget } from '../../cluster/target.ts';
 import { systemClock } from '../../this-process.ts';
-import { silentJournals } from '../restore/journals.ts';
-import { surveyRing } from '../survey.ts';
-import { type Need, needsOf, type ReportedNode } from './needs.ts';
+import { findStaleJournals } from '../restore/journals.ts';
+import { surveyNodes } from '../survey.ts';
+import { findNodeProblems, type NodeProblem, type ReportedNode } from './needs.ts';
 import { statusPage } from './page.ts';
 
 export interface StatusOptions {
@@ -23,23 +23,23 @@ export async function printStatus(
   const target = await openTarget({ environment, ring, contact: undefined });
   const hosts = target.openHosts();
   try {
-    const [surveyed, backups] = await Promise.all([surveyRing(hosts, target.plan.nodes), backupsOf(target, output)]);
+    const [surveyed, backups] = await Promise.all([surveyNodes(hosts, target.plan.nodes), backupsOf(target, output)]);
     const now = systemClock.now();
     const reports = surveyed.map((report) => ({ ...report, backupAt: newestOf(backups.get(report.node.name)) }));
     const needs = [
-      ...needsOf(reports, { named: target.named, now }),
-      ...(backups.size > 0 ? await silentJournals(target, now) : []),
+      ...findNodeProblems(reports, { named: target.named, now }),
+      ...(backups.size > 0 ? await findStaleJournals(target, now) : []),
     ];
-    if (json) output.log(JSON.stringify(forPrograms(target.plan.name, reports, needs)));
+    if (json) output.log(JSON.stringify(toJsonReport(target.plan.name, reports, needs)));
     else for (const line of statusPage(target.plan, { reports, needs, now })) output.log(line);
-    return needs.length === 0 ? EXIT_OK : EXIT_FAULT;
+    return needs.length === 0 ? EXIT_OK : EXIT_FAILURE;
   } finally {
     await hosts.close();
   }
 }
 
 /** A failure to list backups must not prevent the rest of the report. */
-async function backupsOf({ readBackups }: RingTarget, output: Output): Promise<Backups> {
+async function backupsOf({ readBackups }: ClusterTarget, output: Output): Promise<Backups> {
   try {
     return await readBackups();
   } catch (error) {
@@ -52,7 +52,7 @@ function newestOf(backups: readonly Backup[] | undefined): ReportedNode['backupA
   return backups && (backups.length === 0 ? null : Math.max(...backups.map(({ at }) => at)));
 }
 
-function forPrograms(ring: string, reports: readonly ReportedNode[], needs: readonly Need[]) {
+function toJsonReport(ring: string, reports: readonly ReportedNode[], needs: readonly NodeProblem[]) {
   const nodes = reports.map(({ node, machine, overview, fault, backupAt }) => ({
     name: node.name,
     region: node.dataCentre,

@@ -4,7 +4,7 @@ import { REPAIR_DAYS_MAX } from '../../../app/cassandra-node/repair/records.ts';
 import { missedWritesOf } from '../repair/missed-writes.ts';
 import type { NodeReport } from '../survey.ts';
 
-export interface Need {
+export interface NodeProblem {
   readonly node: string;
   readonly what: string;
   readonly remedy: string;
@@ -24,28 +24,32 @@ export interface ReportedNode extends NodeReport {
 }
 
 /** @param named the arguments that select the cluster: `prod`, or `--ring FILE`. */
-export function needsOf(
+export function findNodeProblems(
   reports: readonly ReportedNode[],
   { named, now }: { readonly named: string; readonly now: number },
-): readonly Need[] {
+): readonly NodeProblem[] {
   return reports.flatMap((report) => {
-    const need = (what: string, remedy: string): Need => ({ node: report.node.name, what, remedy });
+    const need = (what: string, remedy: string): NodeProblem => ({ node: report.node.name, what, remedy });
     return [
-      ...ownNeeds(report, named, need),
+      ...localProblems(report, named, need),
       ...missedWrites(report, { all: reports, named, need }),
-      ...backupNeeds(report, now, need),
+      ...backupProblems(report, now, need),
     ];
   });
 }
 
-type MakeNeed = (what: string, remedy: string) => Need;
+type CreateProblem = (what: string, remedy: string) => NodeProblem;
 
-function* ownNeeds({ machine, overview, fault }: ReportedNode, named: string, need: MakeNeed): Iterable<Need> {
+function* localProblems(
+  { machine, overview, fault }: ReportedNode,
+  named: string,
+  need: CreateProblem,
+): Iterable<NodeProblem> {
   if (fault !== undefined) {
     const remedy =
       machine === undefined
         ? `npx picl-idp cluster init ${named} starts its instance`
-        : article('Cassandra node is down');
+        : runbookEntry('Cassandra node is down');
     yield need(`is unhealthy: ${fault}`, remedy);
   }
   const { waitsForRestart, volumeUsedPercent, certificateDays, repairs } = overview ?? {};
@@ -57,7 +61,7 @@ function* ownNeeds({ machine, overview, fault }: ReportedNode, named: string, ne
       `npx picl-idp ring roll ${named}`,
     );
   if ((volumeUsedPercent ?? 0) > GROW_AT_PERCENT) {
-    yield need(`has used ${volumeUsedPercent} % of its volume`, article('Cassandra disk usage is high'));
+    yield need(`has used ${volumeUsedPercent} % of its volume`, runbookEntry('Cassandra disk usage is high'));
   }
   if ((certificateDays ?? CERTIFICATE_DAYS_MIN) < CERTIFICATE_DAYS_MIN) {
     yield need(`has a certificate that expires in ${certificateDays} days`, `npx picl-idp keys renew ${named}`);
@@ -67,14 +71,14 @@ function* ownNeeds({ machine, overview, fault }: ReportedNode, named: string, ne
   }
 }
 
-function article(title: string): string {
+function runbookEntry(title: string): string {
   return `docs/runbook.md, ${title}`;
 }
 
 function missedWrites(
   report: ReportedNode,
-  { all, named, need }: { readonly all: readonly ReportedNode[]; readonly named: string; readonly need: MakeNeed },
-): readonly Need[] {
+  { all, named, need }: { readonly all: readonly ReportedNode[]; readonly named: string; readonly need: CreateProblem },
+): readonly NodeProblem[] {
   const most = missedWritesOf(report, all);
   if (most === 0) return [];
   return [
@@ -82,10 +86,10 @@ function missedWrites(
   ];
 }
 
-function backupNeeds({ backupAt }: ReportedNode, now: number, need: MakeNeed): readonly Need[] {
+function backupProblems({ backupAt }: ReportedNode, now: number, need: CreateProblem): readonly NodeProblem[] {
   if (backupAt === undefined) return [];
   const hours = backupAt === null ? undefined : Math.floor((now - backupAt) / HOUR_MS);
   if (hours !== undefined && hours <= BACKUP_HOURS_MAX) return [];
   const what = hours === undefined ? 'has no backup' : `has had no backup for ${hours} hours`;
-  return [need(what, article('Daily backup is missing'))];
+  return [need(what, runbookEntry('Daily backup is missing'))];
 }

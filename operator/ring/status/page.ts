@@ -1,12 +1,12 @@
 /** Formats the output of `picl-idp ring status`: a table of nodes, followed by their problems. */
 
-import type { RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
+import type { ClusterPlan } from '../../../app/operator/cluster/ring-plan.ts';
 import { tableLines } from '../table-lines.ts';
-import type { Need, ReportedNode } from './needs.ts';
+import type { NodeProblem, ReportedNode } from './needs.ts';
 
-interface PageParts {
+interface StatusData {
   readonly reports: readonly ReportedNode[];
-  readonly needs: readonly Need[];
+  readonly needs: readonly NodeProblem[];
   /** In ms. */
   readonly now: number;
 }
@@ -28,9 +28,9 @@ const HEADINGS = [
 ];
 const NOT_KNOWN = '?';
 
-export function* statusPage({ name, nodes }: RingPlan, { reports, needs, now }: PageParts): Iterable<string> {
-  const well = reports.filter(({ fault }) => fault === undefined).length;
-  yield `${name}: ${well} of ${nodes.length} Cassandra nodes are healthy`;
+export function* statusPage({ name, nodes }: ClusterPlan, { reports, needs, now }: StatusData): Iterable<string> {
+  const healthy = reports.filter(({ fault }) => fault === undefined).length;
+  yield `${name}: ${healthy} of ${nodes.length} Cassandra nodes are healthy`;
   yield* tableLines(
     HEADINGS,
     reports.map((report) => cells(report, now)),

@@ -3,11 +3,11 @@
  */
 
 import { type OperationOptions, runOperation, type Terminal } from '../operation.ts';
-import { MINUTES_EACH } from '../roll/command.ts';
-import { surveyRing } from '../survey.ts';
-import { upgradeRing } from './upgrade.ts';
+import { MINUTES_PER_RESTART } from '../roll/command.ts';
+import { surveyNodes } from '../survey.ts';
+import { upgradeCluster } from './upgrade.ts';
 
-/** @throws the errors of `runOperation` and `upgradeRing`. */
+/** @throws the errors of `runOperation` and `upgradeCluster`. */
 export function upgradeAndPrint(
   environment: string | undefined,
   options: OperationOptions,
@@ -15,7 +15,7 @@ export function upgradeAndPrint(
 ): Promise<void> {
   return runOperation(environment, { ...options, ...terminal }, async (context) => {
     const { plan, hosts, target } = context;
-    const [reports, backups] = await Promise.all([surveyRing(hosts, plan.nodes), target.readBackups()]);
+    const [reports, backups] = await Promise.all([surveyNodes(hosts, plan.nodes), target.readBackups()]);
     const nodes = reports.map(({ node, machine, overview }) => ({
       name: node.name,
       version: overview?.status?.releaseVersion ?? null,
@@ -25,7 +25,7 @@ export function upgradeAndPrint(
     const downNodes = reports.filter(({ fault }) => fault !== undefined).map(({ node }) => node);
     return {
       announcement: [
-        `${plan.name}: ${due} of ${nodes.length} Cassandra nodes will get a new instance. Expect about ${due * MINUTES_EACH} minutes on AWS, plus two per GiB on a node.`,
+        `${plan.name}: ${due} of ${nodes.length} Cassandra nodes will get a new instance. Expect about ${due * MINUTES_PER_RESTART} minutes on AWS, plus two per GiB on a node.`,
         ...nodes.map(
           ({ name, version, waits }) =>
             `${name}: ${version ?? 'not responding'}${waits ? ', the launch template changed' : ''}`,
@@ -38,7 +38,7 @@ export function upgradeAndPrint(
       ],
       summary: () => ({ dryRun: options.dryRun, nodes }),
       downNodes,
-      run: (context) => upgradeRing(context, backups),
+      run: (context) => upgradeCluster(context, backups),
       outcome: () => 'all nodes and SSTables are on the same major version',
     };
   });

@@ -2,42 +2,42 @@
 
 import { ClusterRefused } from '../../../app/operator/cluster/gate.ts';
 import { servingRegions } from '../../../app/operator/cluster/ring-plan.ts';
-import { majorsOf, requireOneMajor } from '../../cluster/one-major.ts';
+import { majorsOf, requireSameMajorVersion } from '../../cluster/one-major.ts';
 import type { Backups } from '../../cluster/target.ts';
 import type { OperationContext } from '../operation.ts';
 import { repairAll } from '../repair/steps.ts';
-import { requireWell } from '../require-well.ts';
-import { rewriteFiles } from '../rewrite-files.ts';
+import { requireHealthy } from '../require-well.ts';
+import { rewriteSstables } from '../rewrite-files.ts';
 import { rollText } from '../roll/command.ts';
-import { rollRing } from '../roll/roll.ts';
+import { rollingRestart } from '../roll/roll.ts';
 import { BACKUP_HOURS_MAX } from '../status/needs.ts';
 import { STEPS } from '../step-names.ts';
-import { takeStep } from '../steps.ts';
-import { surveyRing } from '../survey.ts';
+import { runStep } from '../steps.ts';
+import { surveyNodes } from '../survey.ts';
 
 /**
  * Resumable: progress is derived from the instances' launch templates and the SSTable versions.
  * @throws ClusterRefused if backups are stale, a node is unhealthy, or the images have different major versions.
  */
-export async function upgradeRing(context: OperationContext, backups: Backups): Promise<void> {
+export async function upgradeCluster(context: OperationContext, backups: Backups): Promise<void> {
   const { plan, hosts, clock, lock } = context;
-  const reports = await surveyRing(hosts, plan.nodes);
+  const reports = await surveyNodes(hosts, plan.nodes);
   const serving = reports.filter(({ node }) => servingRegions(plan).includes(node.dataCentre));
   const isMixed = (some: typeof reports) =>
     majorsOf(some.flatMap(({ overview }) => overview?.status?.releaseVersion ?? [])).length > 1;
   // Once a serving node runs the new version, the upgrade has to continue, so skip the preconditions.
   if (!isMixed(serving) && reports.some(({ machine }) => machine?.isCurrent === false)) {
     requireBackups(backups, clock.now());
-    await requireWell(plan.nodes, context, 'the upgrade restarts all nodes');
+    await requireHealthy(plan.nodes, context, 'the upgrade restarts all nodes');
     // Repairs cannot run while versions are mixed. Repairing now leaves a week to finish.
     if (!isMixed(reports)) await repairAll(context);
   }
-  await takeStep(STEPS.rollingRestart, context, async (onWaiting) => {
-    await rollRing({ ...context, selection: {}, onProgress: (progress) => onWaiting(rollText(progress)) });
+  await runStep(STEPS.rollingRestart, context, async (onWaiting) => {
+    await rollingRestart({ ...context, selection: {}, onProgress: (progress) => onWaiting(rollText(progress)) });
   });
-  await requireOneMajor(hosts, plan.nodes);
+  await requireSameMajorVersion(hosts, plan.nodes);
   await lock?.record('upgrade:sstables');
-  for (const node of plan.nodes) await rewriteFiles(node, 'upgrade-files', context);
+  for (const node of plan.nodes) await rewriteSstables(node, 'upgrade-files', context);
 }
 
 function requireBackups(backups: Backups, now: number): void {

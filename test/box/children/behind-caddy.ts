@@ -16,16 +16,16 @@ import type { TLSSocket } from 'node:tls';
 const [folder = ''] = process.argv.slice(2);
 const SITE = 'accounts.dev.idp.example.org';
 const TOKENS_SITE = 'tokens.dev.idp.example.org';
-const AUTHORITY = 'authority.example.org';
+const CA_HOST = 'authority.example.org';
 const UPSTREAM_PORT = 9000;
 const TOKENS_UPSTREAM_PORT = 9002;
 const STORAGE_UPSTREAM_PORT = 8000;
-const READY_MS_MAX = 20_000;
+const READY_TIMEOUT_MS = 20_000;
 const CLIENT = '127.0.0.7';
 const SECRET = 'secretcode';
 const STORED = '/1.5/7/storage/bookmarks?full=1';
 
-interface Answer {
+interface ObservedResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: string;
@@ -33,26 +33,26 @@ interface Answer {
 }
 
 /** A request as the upstream service received it. */
-export interface Asked {
+export interface UpstreamRequest {
   readonly method: string;
   readonly url: string;
   readonly headers: IncomingHttpHeaders;
 }
 
 export interface Observations {
-  readonly redirected: Answer;
-  readonly served: Answer;
+  readonly redirected: ObservedResponse;
+  readonly served: ObservedResponse;
   /** The token server's response, requested through its own host name. */
-  readonly token: Answer;
-  readonly tokenAway: Answer;
+  readonly token: ObservedResponse;
+  readonly tokenAway: ObservedResponse;
   /** The storage service's response, requested through the token server's host name. */
-  readonly storage: Answer;
-  readonly storageAway: Answer;
-  readonly asked: Asked;
-  readonly askedWithLies: Asked;
+  readonly storage: ObservedResponse;
+  readonly storageAway: ObservedResponse;
+  readonly asked: UpstreamRequest;
+  readonly askedWithLies: UpstreamRequest;
   readonly overlong: number;
-  readonly away: Answer;
-  readonly servedWithoutAuthority: Answer;
+  readonly away: ObservedResponse;
+  readonly servedWithoutAuthority: ObservedResponse;
   readonly adminRefused: boolean;
   readonly log: string;
 }
@@ -78,7 +78,7 @@ async function stop(child: ChildProcess): Promise<void> {
 }
 
 /** Starts a second Caddy as the ACME CA. */
-function startAuthority(): ChildProcess {
+function startCa(): ChildProcess {
   const file = join(folder, 'authority.caddyfile');
   writeFileSync(
     file,
@@ -88,7 +88,7 @@ function startAuthority(): ChildProcess {
   auto_https disable_redirects
   https_port 14000
 }
-https://${AUTHORITY} {
+https://${CA_HOST} {
   tls internal
   acme_server
 }
@@ -112,7 +112,7 @@ function writeConfiguration(): string {
   const adapted = JSON.parse(execFileSync('caddy', shipped, { env, encoding: 'utf8' }));
   const [policy, ...others] = adapted.apps.tls.automation.policies;
   if (others.length > 0) throw new Error('expected exactly one certificate policy');
-  const directory = `https://${AUTHORITY}:14000/acme/local/directory`;
+  const directory = `https://${CA_HOST}:14000/acme/local/directory`;
   policy.issuers = [{ ...policy.issuers[0], ca: directory, trusted_roots_pem_files: [rootFile] }];
   adapted.logging.logs.default.level = 'DEBUG';
   const file = join(folder, 'machine.json');
@@ -120,7 +120,7 @@ function writeConfiguration(): string {
   return file;
 }
 
-function ask(
+function send(
   scheme: 'http' | 'https',
   path: string,
   {
@@ -129,7 +129,7 @@ function ask(
     headers = {},
     body = '',
   }: { host?: string; method?: string; headers?: Record<string, string>; body?: string } = {},
-): Promise<Answer> {
+): Promise<ObservedResponse> {
   const ca = scheme === 'https' ? { ca: readFileSync(rootFile) } : {};
   const make = scheme === 'https' ? requestHttps : requestHttp;
   return new Promise((resolve, reject) => {
@@ -148,11 +148,11 @@ function ask(
   });
 }
 
-async function patiently<Value>(look: () => Promise<Value>): Promise<Value> {
-  const deadline = Date.now() + READY_MS_MAX;
+async function eventually<Value>(attempt: () => Promise<Value>): Promise<Value> {
+  const deadline = Date.now() + READY_TIMEOUT_MS;
   for (;;) {
     try {
-      return await look();
+      return await attempt();
     } catch (error) {
       if (Date.now() > deadline) throw new Error(`Caddy was not ready in time; its log:\n${log}`, { cause: error });
       await wait(50);
@@ -168,7 +168,7 @@ function refuses(port: number): Promise<boolean> {
 }
 
 async function observe(): Promise<Observations> {
-  const asked: Asked[] = [];
+  const asked: UpstreamRequest[] = [];
   const service = createServer(({ method = '', url = '', headers }, response) => {
     asked.push({ method, url, headers });
     response.writeHead(200, { 'strict-transport-security': 'max-age=1', 'x-of': 'the service' }).end('of the service');
@@ -178,8 +178,8 @@ async function observe(): Promise<Observations> {
   await new Promise<void>((resolve) => tokenServer.listen(TOKENS_UPSTREAM_PORT, '127.0.0.1', resolve));
   const storageService = createServer(({ url }, response) => response.end(`of the storage service, for ${url}`));
   await new Promise<void>((resolve) => storageService.listen(STORAGE_UPSTREAM_PORT, '127.0.0.1', resolve));
-  const authority = startAuthority();
-  await patiently(async () => {
+  const authority = startCa();
+  await eventually(async () => {
     readFileSync(rootFile);
     // Caddy waits a minute after a failed attempt to get a certificate.
     if (await refuses(14_000)) throw new Error('the CA does not listen yet');
@@ -189,29 +189,29 @@ async function observe(): Promise<Observations> {
 
   const path = `/v1/verify%2Femail?uid=1&code=${SECRET}`;
   const post = { method: 'POST', body: '{}', headers: { authorization: 'Hawk id="1"', 'content-type': 'text/plain' } };
-  const served = await patiently(() => ask('https', path, post));
-  const lies = { 'x-forwarded-for': '203.0.113.9, 203.0.113.10', 'x-forwarded-proto': 'http' };
-  await ask('https', '/', { headers: lies });
+  const served = await eventually(() => send('https', path, post));
+  const spoofedHeaders = { 'x-forwarded-for': '203.0.113.9, 203.0.113.10', 'x-forwarded-proto': 'http' };
+  await send('https', '/', { headers: spoofedHeaders });
   const [firstAsked, askedWithLies] = asked;
   if (firstAsked === undefined || askedWithLies === undefined) throw new Error('the service received no request');
-  const token = await patiently(() => ask('https', '/', { host: TOKENS_SITE }));
-  const storage = await ask('https', STORED, { host: TOKENS_SITE });
-  const redirected = await ask('http', path);
-  const overlong = await ask('https', '/', { headers: { 'x-long': 'a'.repeat(32_768) } });
+  const token = await eventually(() => send('https', '/', { host: TOKENS_SITE }));
+  const storage = await send('https', STORED, { host: TOKENS_SITE });
+  const redirected = await send('http', path);
+  const overlong = await send('https', '/', { headers: { 'x-long': 'a'.repeat(32_768) } });
   const adminRefused = await refuses(2019);
   await stop(first);
   await stop(authority);
   const second = startCaddy('machine', ['--config', configuration]);
-  const servedWithoutAuthority = await patiently(() => ask('https', '/'));
+  const servedWithoutAuthority = await eventually(() => send('https', '/'));
   for (const server of [service, tokenServer, storageService]) {
     await new Promise((resolve) => {
       server.close(resolve);
       server.closeAllConnections();
     });
   }
-  const away = await ask('https', path, { headers: { authorization: SECRET } });
-  const tokenAway = await ask('https', '/1.0/sync/1.5', { host: TOKENS_SITE });
-  const storageAway = await ask('https', STORED, { host: TOKENS_SITE });
+  const away = await send('https', path, { headers: { authorization: SECRET } });
+  const tokenAway = await send('https', '/1.0/sync/1.5', { host: TOKENS_SITE });
+  const storageAway = await send('https', STORED, { host: TOKENS_SITE });
   // Stopping Caddy ensures that its whole log has been read.
   await stop(second);
   return {

@@ -8,10 +8,10 @@ import { afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { pino } from 'pino';
 import { readRingNodeConfig } from '../../../app/cassandra-node/config.ts';
 import { configurationCommand } from '../../../app/cassandra-node/configuration/command.ts';
-import { forgetJoinMode, writeJoinMode } from '../../../app/cassandra-node/configuration/joining.ts';
+import { clearJoinMode, writeJoinMode } from '../../../app/cassandra-node/configuration/joining.ts';
 import type { NodeSecret } from '../../../app/cassandra-node/configuration/node-secret.ts';
 import { configurationDrift } from '../../../app/cassandra-node/configuration/own-configuration.ts';
-import { endSeclusion } from '../../../app/cassandra-node/configuration/seclusion.ts';
+import { endIsolation } from '../../../app/cassandra-node/configuration/seclusion.ts';
 import { RING_NODE } from '../settings.ts';
 import { nodeSecret } from './node.ts';
 
@@ -98,7 +98,7 @@ test('configures an empty node to stream, and requires no restart after it joins
     'replace_address_first_boot=10.20.40.20',
   );
   await mkdir(join(folder, 'data/data/system'), { recursive: true });
-  await forgetJoinMode(join(folder, 'data'));
+  await clearJoinMode(join(folder, 'data'));
   expect(await run(['show'])).toBe(0);
   expect(await configurationDrift(readRingNodeConfig(environment))).toEqual([]);
   await run(['render']);
@@ -114,7 +114,7 @@ test('keeps a restored node isolated across renders and corrections until isolat
     await run(['correct']);
     expect(await trusted()).toBe(secret.internode.certificatePem.trim());
     const reloaded: string[] = [];
-    await endSeclusion(join(folder, 'conf'), async () => void reloaded.push(await trusted()));
+    await endIsolation(join(folder, 'conf'), async () => void reloaded.push(await trusted()));
     expect(reloaded).toEqual([secret.nodesAuthorityPem.trim()]);
     expect(await run(['show'])).toBe(0);
   }

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { removeUnbegunSegments } from '../../../app/cassandra-node/configuration/commit-log.ts';
+import { removeEmptySegments } from '../../../app/cassandra-node/configuration/commit-log.ts';
 
 const SEGMENT_BYTES = 3 * 2 ** 20 + 7;
 /** A Cassandra 5 segment header: version, ID and empty parameters. */
@@ -32,8 +32,8 @@ test('removes only segments that are all zeros', () => {
   };
   mkdirSync(join(data, 'commitlog'));
   for (const [name, bytes] of Object.entries(files)) writeFileSync(join(data, 'commitlog', name), bytes);
-  expect([...removeUnbegunSegments(data)].sort()).toEqual(['CommitLog-8-2.log', 'CommitLog-8-4.log']);
+  expect([...removeEmptySegments(data)].sort()).toEqual(['CommitLog-8-2.log', 'CommitLog-8-4.log']);
   expect(readdirSync(join(data, 'commitlog')).sort()).toEqual(['CommitLog-8-1.log', 'CommitLog-8-3.log', 'other.log']);
 });
 
-test('tolerates a missing commit log directory', () => expect(removeUnbegunSegments(data)).toEqual([]));
+test('tolerates a missing commit log directory', () => expect(removeEmptySegments(data)).toEqual([]));

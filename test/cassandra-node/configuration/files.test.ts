@@ -4,7 +4,7 @@ import { chmod, chown, lstat, mkdir, mkdtemp, readdir, readFile, rm, writeFile }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { readIfThere, writeConfiguration } from '../../../app/cassandra-node/configuration/files.ts';
+import { readFileIfExists, writeConfiguration } from '../../../app/cassandra-node/configuration/files.ts';
 
 let folder: string;
 beforeEach(async () => {
@@ -59,6 +59,6 @@ test('does not create a missing directory', async () => {
 });
 
 test('returns undefined for a missing file, and throws for an unreadable one', async () => {
-  expect(await readIfThere(join(folder, 'absent'))).toBeUndefined();
-  await expect(readIfThere(folder)).rejects.toMatchObject({ code: 'EISDIR' });
+  expect(await readFileIfExists(join(folder, 'absent'))).toBeUndefined();
+  await expect(readFileIfExists(folder)).rejects.toMatchObject({ code: 'EISDIR' });
 });

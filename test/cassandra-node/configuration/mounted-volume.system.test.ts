@@ -4,7 +4,7 @@ import { rm } from 'node:fs/promises';
 import { expect, test } from '@jest/globals';
 import { readRingNodeConfig } from '../../../app/cassandra-node/config.ts';
 import { writeJoinMode } from '../../../app/cassandra-node/configuration/joining.ts';
-import { takeVolume } from '../../../app/cassandra-node/configuration/volume.ts';
+import { validateVolume } from '../../../app/cassandra-node/configuration/volume.ts';
 import { RING_NODE } from '../settings.ts';
 
 const START = { now: Date.parse('2026-10-20T12:00:00Z'), claimVolume: false, thoughAway: false };
@@ -18,7 +18,7 @@ test('accepts a mounted volume', async () => {
   });
   await writeJoinMode('/dev/shm', 'new');
   try {
-    expect(await takeVolume(config, START)).toBe(0);
+    expect(await validateVolume(config, START)).toBe(0);
   } finally {
     await rm('/dev/shm/join-mode', { force: true });
     await rm('/dev/shm/ring-node.json', { force: true });

@@ -2,7 +2,7 @@
 
 import type { RingNodeDescription } from '../../../app/cassandra-node/configuration/description.ts';
 import type { NodeSecret } from '../../../app/cassandra-node/configuration/node-secret.ts';
-import { createAuthority, createNodeCertificate } from '../../../app/operator/keys/ring-certificates.ts';
+import { createCa, createNodeCertificate } from '../../../app/operator/keys/ring-certificates.ts';
 
 /** A small node, as used in test clusters. */
 export const SMALL_NODE: RingNodeDescription = {
@@ -26,8 +26,8 @@ export const SMALL_NODE: RingNodeDescription = {
 /** Creates a secret in the same way as `keys init`. */
 export async function nodeSecret(address: string, now: number): Promise<NodeSecret> {
   const [nodes, clients] = await Promise.all([
-    createAuthority('picl-idp test ring nodes', now),
-    createAuthority('picl-idp test ring clients', now),
+    createCa('picl-idp test ring nodes', now),
+    createCa('picl-idp test ring clients', now),
   ]);
   const identity = { address, domainNames: ['ring-1.test.internal', 'ring.test.internal'] } as const;
   return {

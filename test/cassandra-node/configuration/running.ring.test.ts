@@ -12,13 +12,13 @@ import {
 } from '../../../app/cassandra-node/configuration/running.ts';
 import {
   createManagementClient,
+  jmxWrite,
   MANAGEMENT_ORIGIN,
   type ManagementClient,
-  writes,
 } from '../../../app/cassandra-node/management/client.ts';
-import type { RingNode } from '../../../tools/prove/ring/plan.ts';
-import type { Ring } from '../../../tools/prove/ring/ring.ts';
-import { RING_WAIT_MS_MAX, useRing } from '../../../tools/prove/ring/use-ring.ts';
+import type { TestNode } from '../../../tools/prove/ring/plan.ts';
+import type { TestCluster } from '../../../tools/prove/ring/ring.ts';
+import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../tools/prove/ring/use-ring.ts';
 import { describeRing } from '../../support/ring/describe-ring.ts';
 
 /** Allows for a host that is busy running a cluster. */
@@ -27,17 +27,17 @@ const ANSWER_MS_MAX = 60_000;
 const SETTLED_MS = 300;
 
 describeRing('a Cassandra node', () => {
-  let ring: Ring;
-  let node: RingNode;
+  let ring: TestCluster;
+  let node: TestNode;
   let management: ManagementClient;
 
   beforeAll(async () => {
-    ring = await useRing();
+    ring = await useTestCluster();
     const [first] = ring.nodes;
     if (first === undefined) throw new RangeError('the ring has no node');
     node = first;
     management = createManagementClient({ url: node.managementUrl, timeoutMs: 10_000 });
-  }, RING_WAIT_MS_MAX);
+  }, CLUSTER_WAIT_TIMEOUT_MS);
   afterAll(async () => {
     await management?.close();
     await ring?.close();
@@ -197,8 +197,8 @@ describeRing('a Cassandra node', () => {
       const yaml = await configuration('cassandra.yaml');
       expect(await runningDifferences(management, yaml)).toEqual([]);
       await management.ask(
-        writes('org.apache.cassandra.db:type=StorageService', 'CompactionThroughputMbPerSec', 16),
-        writes('org.apache.cassandra.db:type=StorageProxy', 'MaxHintWindow', 10_700_000),
+        jmxWrite('org.apache.cassandra.db:type=StorageService', 'CompactionThroughputMbPerSec', 16),
+        jmxWrite('org.apache.cassandra.db:type=StorageProxy', 'MaxHintWindow', 10_700_000),
       );
       const differences = await runningDifferences(management, yaml);
       expect(differences.map(({ difference }) => difference)).toEqual([

@@ -7,12 +7,12 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { readRingNodeConfig } from '../../../app/cassandra-node/config.ts';
 import { admitNode } from '../../../app/cassandra-node/configuration/admit.ts';
 import {
-  forgetJoinMode,
+  clearJoinMode,
   type JoinMode,
-  noteMember,
+  markJoined,
   readJoinMode,
 } from '../../../app/cassandra-node/configuration/joining.ts';
-import { markSeen, takeVolume } from '../../../app/cassandra-node/configuration/volume.ts';
+import { markSeen, validateVolume } from '../../../app/cassandra-node/configuration/volume.ts';
 import { writeOrigin } from '../../../app/machine/origin.ts';
 import { RING_NODE } from '../settings.ts';
 
@@ -42,7 +42,7 @@ async function hasRows(): Promise<void> {
 /** Admits the node as `cluster init` does in a new cluster. */
 async function beginNew(): Promise<void> {
   await admit('new');
-  await takeVolume(node(), START);
+  await validateVolume(node(), START);
 }
 
 /** @returns the admission state, and whether Cassandra was started. */
@@ -53,19 +53,19 @@ async function admit(mode: JoinMode) {
 }
 
 test('rejects an empty volume and writes no identity until a join mode is set', async () => {
-  await expect(takeVolume(node(), START)).rejects.toMatchObject({
+  await expect(validateVolume(node(), START)).rejects.toMatchObject({
     code: 'NO_ROWS',
     message: expect.stringMatching(/ring-1 would serve reads without data: .*cluster init.*ring replace.*ring add/),
   });
   expect(await readdir(join(folder, 'own'))).toEqual([]);
   expect(await admit('replace')).toEqual({ state: 'admitted', starts: 1 });
-  expect(await takeVolume(node(), START)).toBe(0);
+  expect(await validateVolume(node(), START)).toBe(0);
 });
 
 test('rejects a volume with an identity but no data', async () => {
   await beginNew();
-  await forgetJoinMode(join(folder, 'own'));
-  await expect(takeVolume(node(), START)).rejects.toMatchObject({ code: 'NO_ROWS' });
+  await clearJoinMode(join(folder, 'own'));
+  await expect(validateVolume(node(), START)).rejects.toMatchObject({ code: 'NO_ROWS' });
 });
 
 test('allows the join mode to be repeated, or changed until streaming starts', async () => {
@@ -84,7 +84,7 @@ test('ignores admission of a node that has data', async () => {
 
 test("writes the node's identity to an admitted empty volume", async () => {
   await admit('new');
-  expect(await takeVolume(node(), START)).toBe(0);
+  expect(await validateVolume(node(), START)).toBe(0);
   expect((await readdir(join(folder, 'own'))).sort()).toEqual(['join-mode', 'last-seen', 'ring-node.json']);
   expect(JSON.parse(await readFile(join(folder, 'own/ring-node.json'), 'utf8'))).toEqual({
     name: 'ring-1',
@@ -99,13 +99,13 @@ test('returns the downtime without updating the last-seen time', async () => {
   await beginNew();
   await hasRows();
   await markSeen(join(folder, 'own'), NOW + DAY_MS);
-  expect(await takeVolume(node(), { ...START, now: NOW + 10 * DAY_MS })).toBe(9 * DAY_MS);
+  expect(await validateVolume(node(), { ...START, now: NOW + 10 * DAY_MS })).toBe(9 * DAY_MS);
   expect(await readFile(join(folder, 'own/last-seen'), 'utf8')).toBe('2026-10-21T12:00:00.000Z\n');
 });
 
 test('rejects a node that was down for more than nine days, with instructions', async () => {
   await beginNew();
-  await expect(takeVolume(node(), { ...START, now: NOW + 9 * DAY_MS + 1 })).rejects.toMatchObject({
+  await expect(validateVolume(node(), { ...START, now: NOW + 9 * DAY_MS + 1 })).rejects.toMatchObject({
     code: 'AWAY_TOO_LONG',
     message: expect.stringMatching(
       /^ring-1 was last up at 2026-10-20T12:00:00.000Z, more than 9 days ago, .*run `cassandra-node configuration render --though-away`$/,
@@ -116,8 +116,8 @@ test('rejects a node that was down for more than nine days, with instructions', 
 test('lets the operator override the downtime check once', async () => {
   await beginNew();
   const late = { ...START, now: NOW + 30 * DAY_MS };
-  expect(await takeVolume(node(), { ...late, thoughAway: true })).toBe(30 * DAY_MS);
-  expect(await takeVolume(node(), late)).toBe(0);
+  expect(await validateVolume(node(), { ...late, thoughAway: true })).toBe(30 * DAY_MS);
+  expect(await validateVolume(node(), late)).toBe(0);
 });
 
 test.each([
@@ -128,17 +128,17 @@ test.each([
 ])('rejects a volume with a different %s, despite overrides', async (name, value, told) => {
   await beginNew();
   await expect(
-    takeVolume(node({ [name]: value }), { ...START, claimVolume: true, thoughAway: true }),
+    validateVolume(node({ [name]: value }), { ...START, claimVolume: true, thoughAway: true }),
   ).rejects.toMatchObject({ code: 'OTHER_NODE', message: expect.stringContaining(told) });
 });
 
 test('requires --claim-volume for data without an identity file', async () => {
   await hasRows();
-  await expect(takeVolume(node(), START)).rejects.toMatchObject({ code: 'UNKNOWN_DATA' });
+  await expect(validateVolume(node(), START)).rejects.toMatchObject({ code: 'UNKNOWN_DATA' });
   expect(await readdir(join(folder, 'own'))).toEqual(['data']);
   await markSeen(join(folder, 'own'), NOW - DAY_MS);
-  expect(await takeVolume(node(), { ...START, claimVolume: true })).toBe(DAY_MS);
-  expect(await takeVolume(node(), START)).toBe(DAY_MS);
+  expect(await validateVolume(node(), { ...START, claimVolume: true })).toBe(DAY_MS);
+  expect(await validateVolume(node(), START)).toBe(DAY_MS);
 });
 
 test.each([
@@ -147,9 +147,9 @@ test.each([
 ])('--claim-volume does not admit data that %s', async (_what, seenAt, code) => {
   await hasRows();
   if (seenAt !== undefined) await markSeen(join(folder, 'own'), seenAt);
-  await expect(takeVolume(node(), { ...START, claimVolume: true })).rejects.toMatchObject({ code });
+  await expect(validateVolume(node(), { ...START, claimVolume: true })).rejects.toMatchObject({ code });
   expect(await readdir(join(folder, 'own'))).not.toContain('ring-node.json');
-  expect(await takeVolume(node(), { ...START, claimVolume: true, thoughAway: true })).toBe(
+  expect(await validateVolume(node(), { ...START, claimVolume: true, thoughAway: true })).toBe(
     seenAt === undefined ? 0 : 10 * DAY_MS,
   );
 });
@@ -158,7 +158,7 @@ test('writes the last-seen time before the identity file', async () => {
   // A directory at the file's path makes the write fail, which simulates a crash.
   await admit('new');
   await mkdir(join(folder, 'own/last-seen'), { recursive: true });
-  await expect(takeVolume(node(), START)).rejects.toThrow();
+  await expect(validateVolume(node(), START)).rejects.toThrow();
   expect(await readdir(join(folder, 'own'))).not.toContain('ring-node.json');
 });
 
@@ -169,19 +169,19 @@ test.each([
 ])('rejects %s containing %j', async (file, text) => {
   await beginNew();
   await writeFile(join(folder, 'own', file), text);
-  await expect(takeVolume(node(), START)).rejects.toMatchObject({ code: 'UNREADABLE' });
+  await expect(validateVolume(node(), START)).rejects.toMatchObject({ code: 'UNREADABLE' });
 });
 
 test('rejects a volume without a last-seen time', async () => {
   await beginNew();
   await rm(join(folder, 'own/last-seen'));
-  await expect(takeVolume(node(), START)).rejects.toMatchObject({ code: 'UNREADABLE' });
+  await expect(validateVolume(node(), START)).rejects.toMatchObject({ code: 'UNREADABLE' });
 });
 
 test.each([false, true])('rejects a clock that is far behind (--though-away: %s)', async (thoughAway) => {
   await beginNew();
   const behind = { ...START, now: NOW - 3_600_001, thoughAway };
-  await expect(takeVolume(node(), behind)).rejects.toMatchObject({ code: 'CLOCK_BEHIND' });
+  await expect(validateVolume(node(), behind)).rejects.toMatchObject({ code: 'CLOCK_BEHIND' });
   expect(await readFile(join(folder, 'own/last-seen'), 'utf8')).toBe('2026-10-20T12:00:00.000Z\n');
 });
 
@@ -190,7 +190,7 @@ test.each([
   ['nothing', 'absent'],
 ])('rejects %s if a mounted volume is required', async (_what, name) => {
   const config = node({ RING_NODE_VOLUME: 'mounted', RING_NODE_DATA_FOLDER: join(folder, name) });
-  await expect(takeVolume(config, START)).rejects.toMatchObject({ code: 'NOT_MOUNTED' });
+  await expect(validateVolume(config, START)).rejects.toMatchObject({ code: 'NOT_MOUNTED' });
   expect(await readdir(folder)).toEqual([]);
 });
 
@@ -201,17 +201,17 @@ test.each([
   'a restored volume starts only after admission as %s, and a copy needs a new admission',
   async (mode, tables, asMember) => {
     const own = join(folder, 'own');
-    const start = () => takeVolume(node(), { ...START, now: Date.now() });
+    const start = () => validateVolume(node(), { ...START, now: Date.now() });
     await beginNew();
     for (const table of ['role_permissions-1', 'roles-1'])
       await mkdir(join(own, 'data/system_auth', table), { recursive: true });
     await writeOrigin(own, { volumeId: 'vol-2', snapshotId: 'snap-1' });
-    await expect(takeVolume(node(), { ...START, thoughAway: true })).rejects.toMatchObject({ code: 'RESTORED' });
+    await expect(validateVolume(node(), { ...START, thoughAway: true })).rejects.toMatchObject({ code: 'RESTORED' });
     expect(await admit('new')).toEqual({ state: 'restored', starts: 0 });
     expect(await admit(mode)).toEqual({ state: 'admitted', starts: 1 });
     await start();
     expect(await readdir(join(own, 'data/system_auth'))).toEqual(tables);
-    await noteMember(own);
+    await markJoined(own);
     expect(await readJoinMode(own)).toBe(asMember);
     await writeOrigin(own, { volumeId: 'vol-3', snapshotId: 'snap-2' });
     await expect(start()).rejects.toMatchObject({ code: 'RESTORED' });

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { renderNode } from '../../../app/cassandra-node/configuration/render.ts';
 import { PEM_FILES } from '../../../app/cassandra-node/configuration/settings.ts';
-import { daysLeft, endsOf, readUsedCertificates } from '../../../app/cassandra-node/health/certificates.ts';
+import { daysLeft, getExpiries, readUsedCertificates } from '../../../app/cassandra-node/health/certificates.ts';
 import { nodeSecret, SMALL_NODE } from '../configuration/node.ts';
 
 const DAY_MS = 86_400_000;
@@ -26,9 +26,9 @@ test('reports the certificate that expires first', async () => {
   const files = renderNode(SMALL_NODE, { ...newer, clients, clientsAuthorityPem }, { now: NOW });
   for (const { name, text } of files) await writeFile(join(folder, name), text);
   const used = await readUsedCertificates(folder);
-  expect(endsOf(used)).toEqual({ internode: '2028-12-21T12:00:00.000Z', clients: '2027-01-21T12:00:00.000Z' });
-  expect(daysLeft(endsOf(used), NOW)).toBe(30);
-  expect(daysLeft(endsOf(used), NOW + 31 * DAY_MS)).toBe(-1);
+  expect(getExpiries(used)).toEqual({ internode: '2028-12-21T12:00:00.000Z', clients: '2027-01-21T12:00:00.000Z' });
+  expect(daysLeft(getExpiries(used), NOW)).toBe(30);
+  expect(daysLeft(getExpiries(used), NOW + 31 * DAY_MS)).toBe(-1);
   expect(used.clients.authorities.map(({ fingerprint }) => fingerprint)).toEqual([
     new X509Certificate(clientsAuthorityPem).fingerprint256,
   ]);

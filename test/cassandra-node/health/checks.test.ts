@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from '@jest/globals';
 import { readRingNodeConfig } from '../../../app/cassandra-node/config.ts';
-import { checksOf, type Findings } from '../../../app/cassandra-node/health/checks.ts';
+import { evaluateChecks, type Findings } from '../../../app/cassandra-node/health/checks.ts';
 import type { OwnState } from '../../../app/cassandra-node/health/node-view.ts';
 import { ManagementError } from '../../../app/cassandra-node/management/client.ts';
 import { RING_NODE } from '../settings.ts';
@@ -30,13 +30,13 @@ const WELL: Findings = {
 };
 
 function unwell(findings: Partial<Findings>, config = CONFIG) {
-  return checksOf({ ...WELL, ...findings }, config)
+  return evaluateChecks({ ...WELL, ...findings }, config)
     .filter(({ well }) => !well)
     .map(({ check, why }) => `${check}: ${why}`);
 }
 
 test('a healthy node lists every check as passed', () =>
-  expect(checksOf(WELL, CONFIG)).toEqual([
+  expect(evaluateChecks(WELL, CONFIG)).toEqual([
     { check: 'the volume is mounted and takes writes', well: true },
     { check: 'the volume has room', well: true },
     { check: "the node's traffic uses its own network interface", well: true },
@@ -113,6 +113,6 @@ test('a node in folder mode needs no mounted volume', () => {
 });
 
 test('a host without an attached interface has no routing check', () =>
-  expect(checksOf({ ...WELL, routing: { value: undefined } }, CONFIG).map(({ check }) => check)).not.toContain(
+  expect(evaluateChecks({ ...WELL, routing: { value: undefined } }, CONFIG).map(({ check }) => check)).not.toContain(
     "the node's traffic uses its own network interface",
   ));

@@ -1,13 +1,13 @@
 /** Tests the periodic metrics log and the last-seen updates. */
 
 import { afterEach, expect, test } from '@jest/globals';
-import type { Figures } from '../../../app/cassandra-node/health/figures.ts';
+import type { NodeMetrics } from '../../../app/cassandra-node/health/figures.ts';
 import { logEachMinute } from '../../../app/cassandra-node/health/minute-report.ts';
 import type { Health } from '../../../app/cassandra-node/health/observer.ts';
 import type { Log } from '../../../app/platform/log.ts';
 import { until } from '../../support/until.ts';
 
-const FIGURES: Figures = {
+const FIGURES: NodeMetrics = {
   node: 'ring-1',
   dataCentre: 'us-east-1',
   cassandra: null,
@@ -20,7 +20,7 @@ const FIGURES: Figures = {
   machineLoad: 0.5,
   unknown: {},
 };
-const WELL: Health = { node: 'ring-1', well: true, member: true, checks: [{ check: 'it gossips', well: true }] };
+const HEALTHY: Health = { node: 'ring-1', well: true, member: true, checks: [{ check: 'it gossips', well: true }] };
 const UNWELL: Health = {
   node: 'ring-1',
   well: false,
@@ -32,14 +32,14 @@ let end: (() => void) | undefined;
 afterEach(() => end?.());
 
 function telling(healths: readonly Health[]) {
-  const said: unknown[] = [];
-  const say = (fields: unknown, message?: string) => said.push(message ?? fields);
+  const messages: unknown[] = [];
+  const say = (fields: unknown, message?: string) => messages.push(message ?? fields);
   let [looked, seen] = [0, 0];
   end = logEachMinute({
     observer: {
       health: async () => {
         looked += 1;
-        return healths[looked - 1] ?? healths.at(-1) ?? WELL;
+        return healths[looked - 1] ?? healths.at(-1) ?? HEALTHY;
       },
       figures: async () => FIGURES,
     },
@@ -49,29 +49,35 @@ function telling(healths: readonly Health[]) {
     },
     everyMs: 5,
   });
-  return { said, looked: () => looked, seen: () => seen };
+  return { said: messages, looked: () => looked, seen: () => seen };
 }
 
 test('updates the last-seen time on every report, and logs a healthy state once', async () => {
-  const { said, seen } = telling([WELL]);
+  const { said: messages, seen } = telling([HEALTHY]);
   await until('three reports', () => seen() >= 3);
-  expect(said.slice(0, 4)).toEqual(['figures', 'the node is healthy', 'figures', 'figures']);
+  expect(messages.slice(0, 4)).toEqual(['figures', 'the node is healthy', 'figures', 'figures']);
 });
 
 test('skips the last-seen update for a non-member, and logs health changes', async () => {
-  const { said, looked, seen } = telling([WELL, UNWELL, UNWELL, UNWELL]);
+  const { said: messages, looked, seen } = telling([HEALTHY, UNWELL, UNWELL, UNWELL]);
   await until('four reports', () => looked() >= 4);
   end?.();
   expect(seen()).toBe(1);
-  expect(said.slice(0, 5)).toEqual(['figures', 'the node is healthy', 'figures', 'the node is unhealthy', 'figures']);
+  expect(messages.slice(0, 5)).toEqual([
+    'figures',
+    'the node is healthy',
+    'figures',
+    'the node is unhealthy',
+    'figures',
+  ]);
 });
 
 test('logs a failed report and continues', async () => {
-  const said: unknown[] = [];
+  const messages: unknown[] = [];
   let seen = 0;
-  const say = (_fields: unknown, message: string) => said.push(message);
+  const say = (_fields: unknown, message: string) => messages.push(message);
   end = logEachMinute({
-    observer: { health: async () => WELL, figures: async () => FIGURES },
+    observer: { health: async () => HEALTHY, figures: async () => FIGURES },
     log: { info: () => undefined, warn: say, error: say } as unknown as Log,
     markSeen: async () => {
       seen += 1;
@@ -80,18 +86,18 @@ test('logs a failed report and continues', async () => {
     everyMs: 5,
   });
   await until('two reports', () => seen >= 2);
-  expect(said).toEqual(['the health report failed']);
+  expect(messages).toEqual(['the health report failed']);
 });
 
 test('logs dropped hints only in the minute in which they occurred', async () => {
   const counts: Readonly<Record<string, number>>[] = [{}, { '10.20.40.20': 5 }, { '10.20.40.20': 5 }];
   const told: unknown[] = [];
-  const figures = async (): Promise<Figures> => ({ ...FIGURES, cassandra: cassandraWith(counts.shift() ?? {}) });
+  const figures = async (): Promise<NodeMetrics> => ({ ...FIGURES, cassandra: cassandraWith(counts.shift() ?? {}) });
   const info = (fields: { figures?: { hintsNotKept: unknown } }) => {
     if (fields.figures !== undefined) told.push(fields.figures.hintsNotKept);
   };
   end = logEachMinute({
-    observer: { health: async () => WELL, figures },
+    observer: { health: async () => HEALTHY, figures },
     log: { info, warn: info, error: info } as unknown as Log,
     markSeen: async () => undefined,
     everyMs: 5,
@@ -100,7 +106,7 @@ test('logs dropped hints only in the minute in which they occurred', async () =>
   expect(told.slice(0, 3)).toEqual([{}, { '10.20.40.20': 5 }, {}]);
 });
 
-function cassandraWith(notKept: Readonly<Record<string, number>>): NonNullable<Figures['cassandra']> {
+function cassandraWith(notKept: Readonly<Record<string, number>>): NonNullable<NodeMetrics['cassandra']> {
   return {
     operationMode: 'NORMAL',
     nodes: {},

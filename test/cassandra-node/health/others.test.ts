@@ -3,7 +3,7 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, test } from '@jest/globals';
-import { createGrowth, readHintsNotKept, readMessageDelays } from '../../../app/cassandra-node/health/others.ts';
+import { createDeltaTracker, readDroppedHints, readMessageDelays } from '../../../app/cassandra-node/health/others.ts';
 import { createManagementClient, type ManagementClient } from '../../../app/cassandra-node/management/client.ts';
 
 const METRICS = 'org.apache.cassandra.metrics';
@@ -32,7 +32,7 @@ test('counts dropped hints by target node', async () => {
     },
     status: 200,
   });
-  expect(await readHintsNotKept(management)).toEqual({ '10.0.0.1': 12 });
+  expect(await readDroppedHints(management)).toEqual({ '10.0.0.1': 12 });
 });
 
 test('reports message latency in milliseconds, by data center', async () => {
@@ -51,7 +51,7 @@ test('reports no latency before any message has arrived', async () => {
 });
 
 test('converts counters to increases, including after a Cassandra restart', () => {
-  const growth = createGrowth();
+  const growth = createDeltaTracker();
   expect(growth({ '10.0.0.1': 12 })).toEqual({});
   expect(growth({ '10.0.0.1': 15, '10.0.0.2': 4 })).toEqual({ '10.0.0.1': 3, '10.0.0.2': 4 });
   expect(growth({ '10.0.0.1': 15, '10.0.0.2': 4 })).toEqual({});

@@ -11,12 +11,12 @@ import * as z from 'zod';
 import { writeJoinMode } from '../../../app/cassandra-node/configuration/joining.ts';
 import {
   createManagementClient,
-  executes,
+  jmxExec,
   type ManagementClient,
 } from '../../../app/cassandra-node/management/client.ts';
-import type { RingNode } from '../../../tools/prove/ring/plan.ts';
-import type { Ring } from '../../../tools/prove/ring/ring.ts';
-import { RING_WAIT_MS_MAX, useRing } from '../../../tools/prove/ring/use-ring.ts';
+import type { TestNode } from '../../../tools/prove/ring/plan.ts';
+import type { TestCluster } from '../../../tools/prove/ring/ring.ts';
+import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../tools/prove/ring/use-ring.ts';
 import { describeRing } from '../../support/ring/describe-ring.ts';
 import { until } from '../../support/until.ts';
 import { RING_NODE } from '../settings.ts';
@@ -33,8 +33,8 @@ const PROBE_MS_MAX = 60_000;
 const SEEN_MS_AGO_MAX = 900_000;
 
 describeRing('the health service', () => {
-  let ring: Ring;
-  let node: RingNode;
+  let ring: TestCluster;
+  let node: TestNode;
   let management: ManagementClient;
   let folder = '';
   let settings: Record<string, string> = {};
@@ -42,7 +42,7 @@ describeRing('the health service', () => {
   const logged: { readonly msg: string }[] = [];
 
   beforeAll(async () => {
-    ring = await useRing();
+    ring = await useTestCluster();
     const [first] = ring.nodes;
     if (first === undefined) throw new RangeError('the ring has no node');
     node = first;
@@ -55,7 +55,7 @@ describeRing('the health service', () => {
     expect(await run('configuration', 'render')).toMatchObject({ code: 0 });
     // The real node keeps its data in another directory.
     await mkdir(join(folder, 'data/data/system'), { recursive: true });
-  }, RING_WAIT_MS_MAX);
+  }, CLUSTER_WAIT_TIMEOUT_MS);
   afterAll(async () => {
     health?.kill('SIGKILL');
     await management?.close();
@@ -183,7 +183,7 @@ describeRing('the health service', () => {
     });
   });
 
-  function nodesBy(dataCentreOf: (one: RingNode) => string) {
+  function nodesBy(dataCentreOf: (one: TestNode) => string) {
     const grouped = Object.groupBy(ring.nodes, dataCentreOf);
     return Object.fromEntries(
       Object.entries(grouped).map(([dataCentre, nodes = []]) => [
@@ -234,12 +234,12 @@ describeRing('the health service', () => {
   test(
     'reports a node without native transport as unhealthy',
     async () => {
-      await management.ask(executes(STORAGE, { operation: 'stopNativeTransport()', parameters: [] }, z.unknown()));
+      await management.ask(jmxExec(STORAGE, { operation: 'stopNativeTransport()', parameters: [] }, z.unknown()));
       try {
         await until('an unhealthy node', async () => (await unwell()).status === 503);
         expect((await unwell()).unwell).toEqual(['it takes clients: native transport is off']);
       } finally {
-        await management.ask(executes(STORAGE, { operation: 'startNativeTransport()', parameters: [] }, z.unknown()));
+        await management.ask(jmxExec(STORAGE, { operation: 'startNativeTransport()', parameters: [] }, z.unknown()));
       }
       await until('a healthy node', async () => (await unwell()).status === 200);
     },
@@ -270,7 +270,7 @@ describeRing('the health service', () => {
   );
 
   /** Returns a peer's state from the node's metrics. */
-  async function stateOf({ dataCentre, address }: RingNode): Promise<string | undefined> {
+  async function stateOf({ dataCentre, address }: TestNode): Promise<string | undefined> {
     const { body } = await ask('/figures');
     const { cassandra } = body as { cassandra: { nodes: Record<string, Record<string, string>> } | null };
     return cassandra?.nodes[dataCentre]?.[address];
@@ -311,7 +311,7 @@ describeRing('the health service', () => {
 });
 
 /** Settings for the running node. Only the sidecar's resources belong to this test. */
-function settingsOf({ description, nodes }: Ring, node: RingNode, folder: string) {
+function settingsOf({ description, nodes }: TestCluster, node: TestNode, folder: string) {
   return {
     ...RING_NODE,
     RING_NODE_NAME: node.name,

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { hintBytes, readVolumeState } from '../../../app/cassandra-node/health/volume.ts';
-import { oneAtATime } from '../../../app/platform/bounded-calls.ts';
+import { singleFlight } from '../../../app/platform/bounded-calls.ts';
 
 const MEBIBYTE = 1_048_576;
 /** Mounting requires root. CI runs as root, so it does not skip these tests. */
@@ -71,7 +71,7 @@ test('sums hint file sizes, and returns 0 without a hints directory', async () =
 describe('a call that hangs', () => {
   test('runs once for all callers, and times out for each', async () => {
     let asked = 0;
-    const ask = oneAtATime(20, () => {
+    const ask = singleFlight(20, () => {
       asked += 1;
       return new Promise<never>(() => undefined);
     });
@@ -82,7 +82,7 @@ describe('a call that hangs', () => {
   test('runs again after it finally completes', async () => {
     const answers = [Promise.withResolvers<number>(), Promise.withResolvers<number>()];
     let asked = 0;
-    const ask = oneAtATime(20, () => {
+    const ask = singleFlight(20, () => {
       asked += 1;
       return answers[asked - 1]?.promise ?? Promise.reject(new RangeError('asked too often'));
     });

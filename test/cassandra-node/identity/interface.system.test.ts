@@ -11,8 +11,8 @@ import {
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { attachInterface } from '../../../app/cassandra-node/identity/interface.ts';
 import type { Tag } from '../../../app/machine/ec2.ts';
-import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../../tools/moto/moto.ts';
-import { ec2Of, listeningLog, runInstance, ZONE } from '../../machine/rig.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
+import { ec2Of, recordingLog, runInstance, ZONE } from '../../machine/rig.ts';
 import { until } from '../../support/until.ts';
 
 const ENOUGH_MS = 60_000;
@@ -24,7 +24,7 @@ let tests = 0;
 beforeAll(async () => {
   moto = await startMoto();
   ec2 = ec2Of(moto);
-}, MOTO_START_MS_MAX);
+}, MOTO_START_TIMEOUT_MS);
 afterAll(async () => {
   ec2?.destroy();
   await moto?.stop();
@@ -57,7 +57,7 @@ function takeBy(
   { tag, address }: { tag: Tag; address: string },
   { waitMs = ENOUGH_MS, client = ec2 } = {},
 ) {
-  const { log, said } = listeningLog();
+  const { log, said } = recordingLog();
   const patience = { endsAt: Date.now() + waitMs, pollEveryMs: POLL_EVERY_MS, now: Date.now };
   return { said, taken: attachInterface({ ec2: client, log }, { tag, zone: ZONE, instanceId, address }, patience) };
 }

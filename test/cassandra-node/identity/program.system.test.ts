@@ -12,7 +12,7 @@ import {
   type EC2Client,
 } from '@aws-sdk/client-ec2';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../../tools/moto/moto.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
 import { ec2Of, runInstance, startMetadata, ZONE } from '../../machine/rig.ts';
 import { RING_NODE } from '../settings.ts';
 import { openTunnel } from './tunnel.ts';
@@ -39,7 +39,7 @@ if (!isRoot) process.stderr.write('NOT PROVEN: only root can route; run this fil
     made = await createInterface();
     network = createTwoInterfaces(`picl-idp-boot-${process.pid}`);
     network.onMachine('ip', 'link', 'set', 'second', 'address', made.macAddress);
-  }, MOTO_START_MS_MAX);
+  }, MOTO_START_TIMEOUT_MS);
   afterAll(async () => {
     for (const cleanUp of cleanUps.reverse()) await cleanUp();
     network?.remove();

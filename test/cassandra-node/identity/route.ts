@@ -4,7 +4,7 @@ import { readRingNodeConfig } from '../../../app/cassandra-node/config.ts';
 import { createObserver } from '../../../app/cassandra-node/health/observer.ts';
 import { createRouteRestorer } from '../../../app/cassandra-node/identity/keep-routes.ts';
 import { excludeFromNetworkd, writeNodeRoute } from '../../../app/cassandra-node/identity/node-route.ts';
-import { addressInSubnet, ensureRouted, linkOf } from '../../../app/cassandra-node/identity/routing.ts';
+import { addressInSubnet, ensureRouted, waitForLink } from '../../../app/cassandra-node/identity/routing.ts';
 import type { ManagementClient } from '../../../app/cassandra-node/management/client.ts';
 import { createLogger } from '../../../app/platform/log.ts';
 import { RING_NODE } from '../settings.ts';
@@ -14,7 +14,7 @@ const route = { macAddress, ...addressInSubnet(address, subnet), storagePort: 70
 
 if (step === 'route') {
   await ensureRouted(
-    await linkOf(macAddress, { endsAt: Date.now() + 50, pollEveryMs: 10, now: Date.now }),
+    await waitForLink(macAddress, { endsAt: Date.now() + 50, pollEveryMs: 10, now: Date.now }),
     route,
     route,
   );

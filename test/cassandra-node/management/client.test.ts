@@ -9,11 +9,11 @@ import { afterEach, describe, expect, test } from '@jest/globals';
 import * as z from 'zod';
 import {
   createManagementClient,
-  executes,
+  jmxExec,
+  jmxRead,
+  jmxWrite,
   type ManagementClient,
   managementUrl,
-  reads,
-  writes,
 } from '../../../app/cassandra-node/management/client.ts';
 
 const STORAGE = 'org.apache.cassandra.db:type=StorageService';
@@ -42,7 +42,7 @@ function answering(...replies: readonly unknown[]): Promise<ManagementClient> {
   return clientOf((_request, response) => response.end(JSON.stringify(replies)));
 }
 
-const MODE = reads(STORAGE, { OperationMode: z.string() });
+const MODE = jmxRead(STORAGE, { OperationMode: z.string() });
 const MODE_REPLY = {
   request: { mbean: STORAGE, attribute: ['OperationMode'], type: 'read' },
   value: { OperationMode: 'NORMAL' },
@@ -67,8 +67,8 @@ describe('JMX requests', () => {
     });
     const answers = await client.ask(
       MODE,
-      writes(STORAGE, 'CompactionThroughputMbPerSec', 32),
-      executes(SNITCH, { operation: 'getDatacenter(java.lang.String)', parameters: ['127.0.32.1'] }, z.string()),
+      jmxWrite(STORAGE, 'CompactionThroughputMbPerSec', 32),
+      jmxExec(SNITCH, { operation: 'getDatacenter(java.lang.String)', parameters: ['127.0.32.1'] }, z.string()),
     );
     expect(answers).toEqual([{ OperationMode: 'NORMAL' }, 64, 'dc1']);
     expect(asked).toEqual({
@@ -102,12 +102,10 @@ describe('JMX requests', () => {
       error: `java.lang.IllegalArgumentException : No operation nope found on MBean ${SNITCH}`,
       status: 400,
     });
-    await expect(client.ask(executes(SNITCH, { operation: 'nope', parameters: [] }, z.string()))).rejects.toMatchObject(
-      {
-        code: 'REFUSED',
-        message: `Cassandra refused calling nope of ${SNITCH}: java.lang.IllegalArgumentException : No operation nope found on MBean ${SNITCH}`,
-      },
-    );
+    await expect(client.ask(jmxExec(SNITCH, { operation: 'nope', parameters: [] }, z.string()))).rejects.toMatchObject({
+      code: 'REFUSED',
+      message: `Cassandra refused calling nope of ${SNITCH}: java.lang.IllegalArgumentException : No operation nope found on MBean ${SNITCH}`,
+    });
   });
 
   test('fail with UNEXPECTED if a result does not match its schema', async () => {

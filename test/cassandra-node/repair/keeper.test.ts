@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import {
+  type JmxRequest,
   type ManagementClient,
   ManagementError,
-  type Question,
 } from '../../../app/cassandra-node/management/client.ts';
-import { createRepairKeeper, isTurn } from '../../../app/cassandra-node/repair/keeper.ts';
-import { readRepairFigures } from '../../../app/cassandra-node/repair/records.ts';
+import { createRepairScheduler, isPaxosRepairDue } from '../../../app/cassandra-node/repair/keeper.ts';
+import { readRepairMetrics } from '../../../app/cassandra-node/repair/records.ts';
 import type { Log } from '../../../app/platform/log.ts';
 
 const MIDNIGHT = Date.parse('2026-12-22T00:00:00Z');
@@ -42,7 +42,7 @@ function node({ now = MIDNIGHT }: { now?: number } = {}) {
     if (mbean.endsWith('=RepairsInProgress')) return { Value: running };
     return mbean.endsWith('=FailedTokenRangesCount') ? { Value: failed } : { Value: 0, Count: 0 };
   };
-  const answer = ({ request }: Question<unknown>): unknown => {
+  const answer = ({ request }: JmxRequest<unknown>): unknown => {
     const { mbean, operation } = request as { readonly mbean: string; readonly operation?: string };
     if (operation === 'repairAsync') {
       cassandra.begun += 1;
@@ -56,17 +56,17 @@ function node({ now = MIDNIGHT }: { now?: number } = {}) {
     return ofRounds(mbean);
   };
   const management = {
-    ask: async (...questions: readonly Question<unknown>[]) => {
+    ask: async (...questions: readonly JmxRequest<unknown>[]) => {
       if (!cassandra.isUp) throw new ManagementError('UNREACHABLE', 'nobody answers');
       return questions.map((question) => question.answer.parse(answer(question)));
     },
   } as unknown as ManagementClient;
-  const keep = createRepairKeeper({
+  const keep = createRepairScheduler({
     ...{ management, dataFolder: folder, log: SILENT },
     address: '198.18.1.2',
     now: () => cassandra.now,
   });
-  return { cassandra, keep, figures: () => readRepairFigures(folder, cassandra.now) };
+  return { cassandra, keep, figures: () => readRepairMetrics(folder, cassandra.now) };
 }
 
 test('records a scheduled round once it has finished, even across a sidecar restart', async () => {
@@ -136,8 +136,10 @@ test('retries after Cassandra did not respond', async () => {
 test('assigns each moment of the day to exactly one node', () => {
   for (let hour = 0; hour < 24; hour += 0.5) {
     const now = MIDNIGHT + hour * HOUR_MS;
-    const turns = MEMBERS.filter((address) => isTurn({ now, address, members: MEMBERS.toReversed(), last: undefined }));
+    const turns = MEMBERS.filter((address) =>
+      isPaxosRepairDue({ now, address, members: MEMBERS.toReversed(), last: undefined }),
+    );
     expect(turns).toEqual([MEMBERS[Math.floor(hour / 8)]]);
   }
-  expect(isTurn({ now: MIDNIGHT, address: '198.18.9.9', members: MEMBERS, last: undefined })).toBe(false);
+  expect(isPaxosRepairDue({ now: MIDNIGHT, address: '198.18.9.9', members: MEMBERS, last: undefined })).toBe(false);
 });

@@ -14,19 +14,19 @@ import {
 import { CreateAliasCommand, CreateKeyCommand, KMSClient } from '@aws-sdk/client-kms';
 import {
   type AssembledStack,
-  items,
-  members,
+  asArray,
+  asObject,
   type Properties,
   resourcesOf,
   tagOf,
 } from '../../../operator/assembly.ts';
-import { machineGroups } from '../../../operator/machines.ts';
+import { instanceGroups } from '../../../operator/machines.ts';
 
 const REGION = 'us-east-1';
 /** Several instances per group, so that others remain after a command terminates one. */
-const MACHINES = 3;
+const INSTANCES_PER_GROUP = 3;
 
-interface World {
+interface DeploymentOptions {
   readonly url: string;
   /** The environments' stacks in one region. */
   readonly stacks: readonly AssembledStack[];
@@ -34,14 +34,14 @@ interface World {
   readonly certificateArn: string;
 }
 
-export async function deployWorld({ url, stacks, certificateArn }: World): Promise<void> {
+export async function createFakeDeployment({ url, stacks, certificateArn }: DeploymentOptions): Promise<void> {
   const settings = { region: REGION, endpoint: url, credentials: { accessKeyId: 'moto', secretAccessKey: 'moto' } };
   const [ec2, groups, kms] = [new EC2Client(settings), new AutoScalingClient(settings), new KMSClient(settings)];
   const { Subnets: [subnet] = [] } = await ec2.send(new DescribeSubnetsCommand({}));
   const LaunchTemplateName = 'any';
   const LaunchTemplateData = { ImageId: 'ami-12c6146b', InstanceType: 't3.micro' } as const;
   await ec2.send(new CreateLaunchTemplateCommand({ LaunchTemplateName, LaunchTemplateData }));
-  for (const { stack, id, resource } of machineGroups(stacks)) {
+  for (const { stack, id, resource } of instanceGroups(stacks)) {
     const Name = tagOf(resource, 'Name') ?? '';
     const Tags = [{ Key: 'Name', Value: Name }];
     await groups.send(
@@ -55,7 +55,7 @@ export async function deployWorld({ url, stacks, certificateArn }: World): Promi
       }),
     );
     const TagSpecifications = [{ ResourceType: 'instance', Tags }] as const;
-    const counts = { MinCount: MACHINES, MaxCount: MACHINES };
+    const counts = { MinCount: INSTANCES_PER_GROUP, MaxCount: INSTANCES_PER_GROUP };
     await ec2.send(
       new RunInstancesCommand({ ...LaunchTemplateData, ...counts, TagSpecifications: [...TagSpecifications] }),
     );
@@ -78,8 +78,8 @@ async function tagVolumes(
   for (const { stack, id, resource } of resourcesOf(stacks, 'AWS::EC2::Volume')) {
     const place = { StackName: stack.name, LogicalResourceId: id };
     const { StackResourceDetail: made } = await client.send(new DescribeStackResourceCommand(place));
-    const Tags = items(resource.Properties?.['Tags'])
-      .map(members)
+    const Tags = asArray(resource.Properties?.['Tags'])
+      .map(asObject)
       .map(({ Key, Value }) => ({ Key: String(Key), Value: String(Value) }));
     await ec2.send(new CreateTagsCommand({ Resources: [made?.PhysicalResourceId ?? ''], Tags }));
   }
@@ -92,7 +92,7 @@ async function tagVolumes(
  */
 async function createStacks(
   client: CloudFormationClient,
-  { stacks, certificateArn, vpcId }: Pick<World, 'stacks' | 'certificateArn'> & { readonly vpcId: string },
+  { stacks, certificateArn, vpcId }: Pick<DeploymentOptions, 'stacks' | 'certificateArn'> & { readonly vpcId: string },
 ): Promise<void> {
   const made: Readonly<Record<string, (properties: Properties) => object>> = {
     'AWS::ElasticLoadBalancingV2::TargetGroup': ({ Protocol, Port }) => ({ Protocol, Port, VpcId: vpcId }),

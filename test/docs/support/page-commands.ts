@@ -27,10 +27,10 @@ export function pageCommands(): readonly PageCommand[] {
     const text = textOf(page).replace(shellFunctions(), '');
     const blocks = [...text.matchAll(FENCED)].map(([, block = '']) => linesOf(block));
     const variables = blocks.flat().filter((line) => ASSIGNMENTS.test(line));
-    const asksAws = new RegExp(page === RUNBOOK ? `^(aws|${functions.join('|')}) ` : '^aws ');
+    const awsCommand = new RegExp(page === RUNBOOK ? `^(aws|${functions.join('|')}) ` : '^aws ');
     const spans = [...text.replaceAll(FENCED, '').matchAll(/`([^`]+)`/g)]
       .map(([, span = '']) => span.replaceAll(/\s+/g, ' '))
-      .filter((span) => asksAws.test(`${span} `));
+      .filter((span) => awsCommand.test(`${span} `));
     const lines = [...blocks.flatMap(commandsOf), ...spans.map((span) => [...variables, span].join('; '))];
     return lines.map((line) => ({ page, line }));
   });

@@ -15,7 +15,7 @@ export function commandsIn(text: string): readonly string[] {
   return [...fenced, ...spans.map(([, span = '']) => span.replaceAll(/\s+/g, ' '))].filter((one) => !one.includes('|'));
 }
 
-export function article(heading: string): string {
+export function runbookEntry(heading: string): string {
   const text = readFileSync('docs/runbook.md', 'utf8');
   const [, body] = text.split(`\n## ${heading}\n`);
   if (body === undefined) throw new RangeError(`the runbook has no entry ${heading}`);
@@ -26,7 +26,7 @@ export function article(heading: string): string {
  * Rewrites a command to search local files instead of OpenSearch. It drops `--region`, because local lines have no
  * region.
  */
-export function askingFiles(command: string, folder: string, replacements: Replacements): readonly string[] {
+export function toFileSearch(command: string, folder: string, replacements: Replacements): readonly string[] {
   const [, , ...words] = wordsOf(
     command
       .replace(' $E', '')

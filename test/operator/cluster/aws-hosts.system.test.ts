@@ -35,8 +35,8 @@ import { explain } from '../../../app/operator/explain.ts';
 import { ringKeyAlias } from '../../../lib/names.ts';
 import { openAwsHosts } from '../../../operator/cluster/aws-hosts.ts';
 import { environmentTarget } from '../../../operator/cluster/environment-target.ts';
-import type { RingTarget } from '../../../operator/cluster/target.ts';
-import { MOTO_START_MS_MAX, type Moto, startMoto } from '../../../tools/moto/moto.ts';
+import type { ClusterTarget } from '../../../operator/cluster/target.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
 import { smallEnvironment } from '../support/environment.ts';
 
 const TEST = smallEnvironment('test');
@@ -55,7 +55,7 @@ const LAUNCH: RequestLaunchTemplateData = { ImageId: 'ami-00000000000000001', In
 
 let moto: Moto;
 let autoScaling: AutoScalingClient;
-let target: RingTarget;
+let target: ClusterTarget;
 let kms: KMSClient;
 let KeyId: string | undefined;
 
@@ -72,7 +72,7 @@ beforeAll(async () => {
   const secret = { Name: 'picl-idp/test/ring-role/operator', SecretString: JSON.stringify(OPERATOR) };
   await secrets.send(new CreateSecretCommand({ ...secret, AddReplicaRegions: [{ Region: OTHER }] }));
   target = await environmentTarget(TEST, { contact: undefined });
-}, MOTO_START_MS_MAX);
+}, MOTO_START_TIMEOUT_MS);
 afterAll(() => moto?.stop());
 
 /** Advances only by sleeping, and sleeps for a twentieth of the time. */

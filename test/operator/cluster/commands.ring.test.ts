@@ -1,8 +1,8 @@
 /** Tests `cluster`, `region`, `ring` and `doctor` on a dedicated cluster with one node in each of two regions. */
 
 import { afterAll, beforeAll } from '@jest/globals';
-import type { Ring } from '../../../tools/prove/ring/ring.ts';
-import { RING_WAIT_MS_MAX, startRing } from '../../../tools/prove/ring/use-ring.ts';
+import type { TestCluster } from '../../../tools/prove/ring/ring.ts';
+import { CLUSTER_WAIT_TIMEOUT_MS, startTestCluster } from '../../../tools/prove/ring/use-ring.ts';
 import { migrateCases } from '../../storage/cassandra/migrate-cases.ts';
 import { describeRing } from '../../support/ring/describe-ring.ts';
 import { fenceCases } from '../region/fence-cases.ts';
@@ -15,14 +15,14 @@ import { initCases } from './init-cases.ts';
 import { keysCases } from './keys-cases.ts';
 
 describeRing('an initially stopped cluster', () => {
-  let ring: Ring | undefined;
+  let ring: TestCluster | undefined;
   const theRing = () => {
     if (ring === undefined) throw new Error('the ring is not there');
     return ring;
   };
   beforeAll(async () => {
-    ring = await startRing({ nodesPerRegion: 1, begins: 'bare' });
-  }, RING_WAIT_MS_MAX);
+    ring = await startTestCluster({ nodesPerRegion: 1, begins: 'bare' });
+  }, CLUSTER_WAIT_TIMEOUT_MS);
   afterAll(() => ring?.end());
 
   // The order matters: the first group initializes the cluster for the others.

@@ -3,16 +3,16 @@
 import { readFile } from 'node:fs/promises';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { describe, expect, test } from '@jest/globals';
-import { openRingSession } from '../../../app/operator/cluster/ring-session.ts';
-import { createAuthority } from '../../../app/operator/keys/ring-certificates.ts';
+import { openCqlSession } from '../../../app/operator/cluster/ring-session.ts';
+import { createCa } from '../../../app/operator/keys/ring-certificates.ts';
 import { ringFileTarget } from '../../../operator/cluster/ring-file.ts';
-import type { RingTarget } from '../../../operator/cluster/target.ts';
-import { findRing } from '../../../operator/doctor/ring.ts';
-import type { Ring } from '../../../tools/prove/ring/ring.ts';
+import type { ClusterTarget } from '../../../operator/cluster/target.ts';
+import { checkCassandra } from '../../../operator/doctor/ring.ts';
+import type { TestCluster } from '../../../tools/prove/ring/ring.ts';
 
 const MS_MAX = 60_000;
 
-export function contactCases(theRing: () => Ring): void {
+export function contactCases(theRing: () => TestCluster): void {
   const theTarget = () => ringFileTarget(theRing().file, { contact: undefined });
 
   describe("the operator's connection", () => {
@@ -21,7 +21,7 @@ export function contactCases(theRing: () => Ring): void {
       async () => {
         const { contact, login, plan } = theTarget();
         const forwarded = await forward(contact);
-        const session = await openRingSession(
+        const session = await openCqlSession(
           { host: '127.0.0.1', port: forwarded.port, certificateName: 'ring-1.ring.test' },
           await login('operator'),
         );
@@ -40,7 +40,7 @@ export function contactCases(theRing: () => Ring): void {
       async () => {
         const { contact, login } = theTarget();
         const elsewhere = { ...contact, certificateName: 'ring.internal.idp.example.org' };
-        await expect(openRingSession(elsewhere, await login('operator'))).rejects.toThrow(
+        await expect(openCqlSession(elsewhere, await login('operator'))).rejects.toThrow(
           /^the certificate at [\d.]+:9042 is not for ring\.internal\.idp\.example\.org but for .*DNS:ring-1\.ring\.test.*; pass a Cassandra node or its load balancer as --contact HOST:PORT$/,
         );
       },
@@ -51,8 +51,8 @@ export function contactCases(theRing: () => Ring): void {
       'fails if a different CA signed the certificate',
       async () => {
         const { contact, login } = theTarget();
-        const { certificatePem: authorityPem } = await createAuthority('another', Date.now());
-        await expect(openRingSession(contact, { ...(await login('operator')), authorityPem })).rejects.toThrow(
+        const { certificatePem: authorityPem } = await createCa('another', Date.now());
+        await expect(openCqlSession(contact, { ...(await login('operator')), authorityPem })).rejects.toThrow(
           /^the certificate at [\d.]+:9042 was not signed by the CA in the secret of role operator \([A-Z_]+\); authorityPem of that secret must be/,
         );
       },
@@ -63,12 +63,12 @@ export function contactCases(theRing: () => Ring): void {
       "is checked by doctor with each service's secret, which detects a wrong CA",
       async () => {
         const target = theTarget();
-        const { certificatePem: authorityPem } = await createAuthority('another', Date.now());
-        const login: RingTarget['login'] = async (role) => ({
+        const { certificatePem: authorityPem } = await createCa('another', Date.now());
+        const login: ClusterTarget['login'] = async (role) => ({
           ...(await target.login(role)),
           ...(role === 'webhead' ? { authorityPem } : {}),
         });
-        const findings = await findRing({ ...target, login });
+        const findings = await checkCassandra({ ...target, login });
         expect(findings.filter(({ verdict }) => verdict !== 'ok')).toEqual([
           {
             subject: 'ring role webhead',
@@ -86,7 +86,7 @@ export function contactCases(theRing: () => Ring): void {
       async () => {
         const { login } = theTarget();
         const nobody = { host: '127.0.0.1', port: 1, certificateName: undefined };
-        await expect(openRingSession(nobody, await login('operator'))).rejects.toThrow(
+        await expect(openCqlSession(nobody, await login('operator'))).rejects.toThrow(
           /^no Cassandra node responds at 127\.0\.0\.1:1: connect ECONNREFUSED 127\.0\.0\.1:1; start the cluster, or pass another endpoint as --contact/,
         );
       },
@@ -98,7 +98,7 @@ export function contactCases(theRing: () => Ring): void {
       async () => {
         const { contact, login } = theTarget();
         const wrong = { ...(await login('operator')), password: 'guessed' };
-        const error = await openRingSession(contact, wrong).catch((one: unknown) => one);
+        const error = await openCqlSession(contact, wrong).catch((one: unknown) => one);
         expect(error).toMatchObject({ message: 'Cassandra rejected the password in the secret of role operator' });
         expect(JSON.stringify(error, Object.getOwnPropertyNames(error))).not.toContain('guessed');
       },
@@ -109,7 +109,7 @@ export function contactCases(theRing: () => Ring): void {
       'omits a failed statement from the error, because it may contain a password',
       async () => {
         const { contact, login } = theTarget();
-        const session = await openRingSession(contact, await login('operator'));
+        const session = await openCqlSession(contact, await login('operator'));
         const failing = session.change("CREATE ROLE operator WITH PASSWORD = 'secret-word' AND LOGIN = true");
         const error: Error & { cause?: unknown } = await failing.then(
           () => new Error('done'),

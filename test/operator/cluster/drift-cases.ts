@@ -2,19 +2,19 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
-import { initializeRing } from '../../../app/operator/cluster/initialize-ring.ts';
-import type { RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
-import { openRingSession } from '../../../app/operator/cluster/ring-session.ts';
+import { initializeCluster } from '../../../app/operator/cluster/initialize-ring.ts';
+import type { ClusterPlan } from '../../../app/operator/cluster/ring-plan.ts';
+import { openCqlSession } from '../../../app/operator/cluster/ring-session.ts';
 import { ringFileTarget } from '../../../operator/cluster/ring-file.ts';
-import { loginsOf, type RingTarget } from '../../../operator/cluster/target.ts';
-import type { Ring } from '../../../tools/prove/ring/ring.ts';
+import { type ClusterTarget, loginsOf } from '../../../operator/cluster/target.ts';
+import type { TestCluster } from '../../../tools/prove/ring/ring.ts';
 import { piclIdp } from '../support/picl-idp.ts';
 
 const MS_MAX = 240_000;
 /** A node accepts a role's old password for two more seconds, and rejects another change for four. */
 const PASSWORD_MS = 6000;
 
-export function driftCases(theRing: () => Ring): void {
+export function driftCases(theRing: () => TestCluster): void {
   const theTarget = () => ringFileTarget(theRing().file, { contact: undefined });
 
   describe('a manually changed cluster', () => {
@@ -135,7 +135,7 @@ export function driftCases(theRing: () => Ring): void {
       'reports a wrong operator password if the default superuser is gone',
       async () => {
         const target = theTarget();
-        const other: RingTarget = {
+        const other: ClusterTarget = {
           ...target,
           login: async (role) => ({ ...(await target.login(role)), password: 'another' }),
         };
@@ -159,14 +159,14 @@ export function driftCases(theRing: () => Ring): void {
 
 /** @returns the started nodes and the outcome. */
 async function tryInit(
-  target: RingTarget,
-  plan: RingPlan,
+  target: ClusterTarget,
+  plan: ClusterPlan,
   clock = { now: Date.now, sleep: (ms: number) => sleep(ms) as Promise<unknown> },
 ): Promise<{ raised: readonly string[]; message: string }> {
   const hosts = target.openHosts();
   const raised: string[] = [];
   try {
-    await initializeRing({
+    await initializeCluster({
       plan,
       hosts: {
         ...hosts,
@@ -178,7 +178,7 @@ async function tryInit(
       logins: await loginsOf(target),
       atOnce: 1,
       runner: 'test',
-      open: openRingSession,
+      open: openCqlSession,
       clock,
       onProgress: () => undefined,
     });
@@ -190,13 +190,13 @@ async function tryInit(
   }
 }
 
-async function asOperator(target: RingTarget, statements: readonly string[]): Promise<void> {
-  const session = await openRingSession(target.contact, await target.login('operator'));
+async function asOperator(target: ClusterTarget, statements: readonly string[]): Promise<void> {
+  const session = await openCqlSession(target.contact, await target.login('operator'));
   for (const statement of statements) await session.change(statement);
   await session.close();
 }
 
-async function doctor({ file }: Ring) {
+async function doctor({ file }: TestCluster) {
   const { code, stdout } = await piclIdp(['doctor', '--ring', file, '--json']);
   const { findings } = JSON.parse(stdout);
   return { code, faults: findings.filter(({ verdict }: { verdict: string }) => verdict !== 'ok') };

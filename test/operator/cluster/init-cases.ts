@@ -3,18 +3,18 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from '@jest/globals';
 import {
-  type InitializeParts,
-  initializeRing,
+  type InitializeOptions,
+  initializeCluster,
   type StepProgress,
 } from '../../../app/operator/cluster/initialize-ring.ts';
-import type { RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
-import { type OpenRingSession, openRingSession } from '../../../app/operator/cluster/ring-session.ts';
+import type { ClusterHosts } from '../../../app/operator/cluster/ring-hosts.ts';
+import { type OpenCqlSession, openCqlSession } from '../../../app/operator/cluster/ring-session.ts';
 import { MIGRATIONS, titleOf } from '../../../app/storage/cassandra/migrations/list.ts';
 import { ringFileTarget } from '../../../operator/cluster/ring-file.ts';
 import { loginsOf } from '../../../operator/cluster/target.ts';
-import { findRing } from '../../../operator/doctor/ring.ts';
-import type { Ring } from '../../../tools/prove/ring/ring.ts';
-import { RING_WAIT_MS_MAX } from '../../../tools/prove/ring/use-ring.ts';
+import { checkCassandra } from '../../../operator/doctor/ring.ts';
+import type { TestCluster } from '../../../tools/prove/ring/ring.ts';
+import { CLUSTER_WAIT_TIMEOUT_MS } from '../../../tools/prove/ring/use-ring.ts';
 import { piclIdp } from '../support/picl-idp.ts';
 
 const RUNS_MAX = 40;
@@ -43,7 +43,7 @@ const STEPS = [
   'logins on every ring node',
 ];
 
-export function initCases(theRing: () => Ring): void {
+export function initCases(theRing: () => TestCluster): void {
   describe('cluster init', () => {
     test(
       'completes without repeating work if it crashes after the first action of each step',
@@ -56,8 +56,8 @@ export function initCases(theRing: () => Ring): void {
         for (let run = 0; run < RUNS_MAX && !isMade; run += 1) {
           const progress: StepProgress[] = [];
           const hosts = target.openHosts();
-          isMade = await initializeRing({
-            ...mortal({ hosts, open: openRingSession }, fate),
+          isMade = await initializeCluster({
+            ...mortal({ hosts, open: openCqlSession }, fate),
             plan: target.plan,
             contact: target.contact,
             logins,
@@ -88,9 +88,9 @@ export function initCases(theRing: () => Ring): void {
             ?.filter(({ state }) => state !== 'waiting' && state !== 'begun')
             .map(({ step }) => step),
         ).toEqual(STEPS);
-        expect(new Set((await findRing(target)).map(({ verdict }) => verdict))).toEqual(new Set(['ok']));
+        expect(new Set((await checkCassandra(target)).map(({ verdict }) => verdict))).toEqual(new Set(['ok']));
       },
-      RING_WAIT_MS_MAX,
+      CLUSTER_WAIT_TIMEOUT_MS,
     );
 
     test(
@@ -113,7 +113,7 @@ export function initCases(theRing: () => Ring): void {
           },
         ]);
       },
-      RING_WAIT_MS_MAX,
+      CLUSTER_WAIT_TIMEOUT_MS,
     );
   });
 }
@@ -125,7 +125,7 @@ interface Fate {
   readonly deeds: string[];
   begin(step: string): void;
   /** @throws Error if the run should crash after this action. */
-  did(deed: string): void;
+  did(action: string): void;
 }
 
 function createFate(): Fate {
@@ -137,8 +137,8 @@ function createFate(): Fate {
     begin: (name) => {
       step = name;
     },
-    did: (deed) => {
-      deeds.push(deed);
+    did: (action) => {
+      deeds.push(action);
       if (died.has(step)) return;
       died.add(step);
       throw new Error(DEATH);
@@ -148,17 +148,17 @@ function createFate(): Fate {
 
 /** Crashes a run after a node start or a statement. Migration crashes are tested elsewhere. */
 function mortal(
-  { hosts, open }: { hosts: RingHosts; open: OpenRingSession },
+  { hosts, open }: { hosts: ClusterHosts; open: OpenCqlSession },
   fate: Fate,
-): Pick<InitializeParts, 'hosts' | 'open'> {
+): Pick<InitializeOptions, 'hosts' | 'open'> {
   return {
     hosts: {
       ...hosts,
       raise: async (node) => {
         await hosts.raise(node);
         // The next run harmlessly starts a node again if it has not joined yet, and waits for it.
-        const deed = `raise ${node.name}`;
-        if (!fate.deeds.includes(deed)) fate.did(deed);
+        const action = `raise ${node.name}`;
+        if (!fate.deeds.includes(action)) fate.did(action);
       },
     },
     open: async (contact, login) => {

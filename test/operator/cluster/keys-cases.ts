@@ -8,12 +8,12 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { nodeSecretSchema } from '../../../app/cassandra-node/configuration/node-secret.ts';
 import { createNodeCertificate } from '../../../app/operator/keys/ring-certificates.ts';
 import { createLogger } from '../../../app/platform/log.ts';
-import { connectDriver, type RingDriver } from '../../../app/storage/cassandra/driver.ts';
-import { authoritySchema } from '../../../operator/keys/authority.ts';
+import { type CassandraDriver, connectDriver } from '../../../app/storage/cassandra/driver.ts';
+import { caSecretSchema } from '../../../operator/keys/authority.ts';
 import { openFileStore } from '../../../operator/keys/file-store.ts';
-import { secretsOfRing } from '../../../operator/keys/target.ts';
-import type { RingNode } from '../../../tools/prove/ring/plan.ts';
-import type { Ring } from '../../../tools/prove/ring/ring.ts';
+import { clusterSecrets } from '../../../operator/keys/target.ts';
+import type { TestNode } from '../../../tools/prove/ring/plan.ts';
+import type { TestCluster } from '../../../tools/prove/ring/ring.ts';
 import { until } from '../../support/until.ts';
 import { piclIdp } from '../support/picl-idp.ts';
 
@@ -27,18 +27,18 @@ interface ConnectedHost {
   readonly pool: { readonly connections: readonly { readonly netClient: { destroy(): void } }[] };
 }
 
-export function keysCases(theRing: () => Ring): void {
+export function keysCases(theRing: () => TestCluster): void {
   describe('key rotation on a live cluster', () => {
     /** A service that connected, and read its secret, before any rotation. */
-    let running: RingDriver;
+    let running: CassandraDriver;
     const lines: string[] = [];
     const log = createLogger({ service: 'test', write: (line) => void lines.push(line) });
-    const first = () => theRing().nodes[0] as RingNode;
+    const first = () => theRing().nodes[0] as TestNode;
     const service = () => {
       const settings = { ...theRing().settings(first().dataCentre, 'webhead'), CASSANDRA_REQUEST_MS_MAX: 10_000 };
       return connectDriver(settings, { log, connectionErrors: new Map() });
     };
-    const asks = async (driver: RingDriver) => {
+    const asks = async (driver: CassandraDriver) => {
       await driver.client.execute('SELECT uid FROM picl.account_emails LIMIT 1', []);
       return true;
     };
@@ -55,7 +55,7 @@ export function keysCases(theRing: () => Ring): void {
     afterAll(() => running?.shutdown());
 
     /** Closes the service's connections and waits for it to reconnect. */
-    async function comesBack(driver: RingDriver): Promise<void> {
+    async function comesBack(driver: CassandraDriver): Promise<void> {
       const { hosts } = driver.client as unknown as { readonly hosts: { values(): readonly ConnectedHost[] } };
       for (const { pool } of hosts.values()) for (const { netClient } of pool.connections) netClient.destroy();
       await until('the service is back', () => asks(driver).catch(() => false));
@@ -83,7 +83,7 @@ export function keysCases(theRing: () => Ring): void {
     );
 
     /** Returns the node's client-facing certificate. */
-    function shown({ address, cqlPort }: RingNode): Promise<X509Certificate> {
+    function shown({ address, cqlPort }: TestNode): Promise<X509Certificate> {
       return new Promise((resolve, reject) => {
         const socket = connect({ host: address, port: cqlPort, rejectUnauthorized: false }, () => {
           const certificate = socket.getPeerX509Certificate();
@@ -100,10 +100,10 @@ export function keysCases(theRing: () => Ring): void {
       async () => {
         const { secretsFolder } = theRing().description;
         const store = openFileStore(secretsFolder);
-        const secrets = secretsOfRing(theRing().nodes);
+        const secrets = clusterSecrets(theRing().nodes);
         const named = (name: string) => secrets.find((secret) => secret.name === name) as (typeof secrets)[number];
         const secret = named(`ring-node/${first().name}`);
-        const authority = await store.read(named('ring-authority/clients'), authoritySchema);
+        const authority = await store.read(named('ring-authority/clients'), caSecretSchema);
         const identity = { address: first().address, domainNames: ['ring-1.ring.test'] } as const;
         const clients = await createNodeCertificate(authority, identity, Date.now() - 700 * DAY_MS);
         await store.replace(secret, { ...(await store.read(secret, nodeSecretSchema)), clients });
@@ -142,7 +142,7 @@ export function keysCases(theRing: () => Ring): void {
         await comesBack(running);
         expect((await keys('authorities', 'retire')).code).toBe(0);
         await takeUp();
-        await theRing().together();
+        await theRing().waitUntilAllUp();
         await comesBack(running);
         expect((await shown(first())).verify((await authority()).publicKey)).toBe(true);
         expect(await piclIdp(['doctor', '--ring', theRing().file])).toMatchObject({ code: 0 });

@@ -1,8 +1,8 @@
 /** Tests the comparison of node locations and tokens with the plan. */
 
 import { expect, test } from '@jest/globals';
-import { locationFaults } from '../../../app/operator/cluster/locations.ts';
-import type { RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
+import { findLocationErrors } from '../../../app/operator/cluster/locations.ts';
+import type { ClusterPlan } from '../../../app/operator/cluster/ring-plan.ts';
 
 const NODES = ['1', '2', '3'].map((number) => ({
   name: `ring-${number}`,
@@ -12,7 +12,7 @@ const NODES = ['1', '2', '3'].map((number) => ({
   cqlPort: 9042,
   seed: true,
 }));
-const PLAN: RingPlan = { name: 'test', dataCentres: [], nodes: NODES };
+const PLAN: ClusterPlan = { name: 'test', dataCentres: [], nodes: NODES };
 
 const ringWith = (tokens: readonly (readonly string[] | null)[]) => ({
   read: async (query: string) =>
@@ -22,11 +22,11 @@ const ringWith = (tokens: readonly (readonly string[] | null)[]) => ({
 });
 
 test('accepts a cluster that matches the plan, even if a node has no tokens yet', async () => {
-  expect(await locationFaults(ringWith([['1', '2'], ['3', '4'], null]), PLAN)).toEqual([]);
+  expect(await findLocationErrors(ringWith([['1', '2'], ['3', '4'], null]), PLAN)).toEqual([]);
 });
 
 test('reports two nodes with the same tokens', async () => {
-  const [fault, ...others] = await locationFaults(
+  const [fault, ...others] = await findLocationErrors(
     ringWith([
       ['1', '2'],
       ['3', '4'],

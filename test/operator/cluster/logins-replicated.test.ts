@@ -2,7 +2,7 @@
 
 import { expect, test } from '@jest/globals';
 import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
-import type { RingSession } from '../../../app/operator/cluster/ring-session.ts';
+import type { CqlSession } from '../../../app/operator/cluster/ring-session.ts';
 import { loginsReplicatedStep } from '../../../app/operator/cluster/steps/system-keyspaces.ts';
 
 const DATA_CENTRES = ['east', 'west'];
@@ -24,7 +24,7 @@ async function replicateLogins(others: readonly string[]): Promise<readonly stri
   let replication = `${SIMPLE}1}`;
   const events: string[] = [];
   const between = [...others];
-  const session: Pick<RingSession, 'read' | 'change'> = {
+  const session: Pick<CqlSession, 'read' | 'change'> = {
     read: async (cql) => {
       if (cql.includes('system_schema.keyspaces'))
         return [{ replication: JSON.parse(replication.replaceAll("'", '"')) }];
@@ -43,7 +43,7 @@ async function replicateLogins(others: readonly string[]): Promise<readonly stri
       events.push(`changed to ${replication}`);
     },
   };
-  const asSuperuser = async () => session as RingSession;
+  const asSuperuser = async () => session as CqlSession;
   const step = loginsReplicatedStep({
     plan: {
       name: 'test',

@@ -3,7 +3,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server } from 'node:net';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
-import { openRingSession } from '../../../app/operator/cluster/ring-session.ts';
+import { openCqlSession } from '../../../app/operator/cluster/ring-session.ts';
 import { watchPortForward } from '../../../operator/cluster/port-forward.ts';
 import { until } from '../../support/until.ts';
 
@@ -79,7 +79,7 @@ test('a CQL session waits for the port before it connects', async () => {
   await close();
   const login = { username: 'operator', password: 'ab12', authorityPem: '' };
   // The server speaks no TLS, so the connection is accepted and then fails.
-  const session = openRingSession({ host, port, certificateName: undefined, beforeConnect }, login);
+  const session = openCqlSession({ host, port, certificateName: undefined, beforeConnect }, login);
   await expect(session).rejects.not.toThrow('ECONNREFUSED');
   expect(server.listening).toBe(true);
 });

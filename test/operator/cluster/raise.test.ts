@@ -1,10 +1,10 @@
 /** Tests which nodes `cluster init` starts in new and existing clusters. */
 
 import { expect, test } from '@jest/globals';
-import type { RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
-import type { PlannedNode, RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
-import { raiseSteps } from '../../../app/operator/cluster/steps/raise.ts';
-import { hostsThatAnswer } from '../support/ring-hosts.ts';
+import type { ClusterHosts } from '../../../app/operator/cluster/ring-hosts.ts';
+import type { ClusterPlan, PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
+import { startNodeSteps } from '../../../app/operator/cluster/steps/raise.ts';
+import { stubNodeHosts } from '../support/ring-hosts.ts';
 
 const OURS = ['picl', 'picl_claims'];
 const CASSANDRAS = ['system', 'system_auth'];
@@ -18,7 +18,7 @@ const NODES = [1, 2, 3].map(
     seed: number < 3,
   }),
 );
-const PLAN: RingPlan = {
+const PLAN: ClusterPlan = {
   name: 'test',
   dataCentres: [{ name: 'east', holds: 'everything', replicationFactor: 3 }],
   nodes: NODES,
@@ -48,7 +48,7 @@ async function raiseAll({
   const raise = async ({ name }: PlannedNode) => {
     raised.push(name);
   };
-  const admit: RingHosts['admit'] = async ({ name }, mode) => {
+  const admit: ClusterHosts['admit'] = async ({ name }, mode) => {
     if (withRows.includes(name)) {
       if (raised.includes(name)) running.add(name);
       return 'has-rows';
@@ -63,10 +63,10 @@ async function raiseAll({
     const known = new Set([...members, ...running]);
     return { operationMode: 'NORMAL', live: addressesOf(running), members: addressesOf(known), keyspaces };
   };
-  const hosts = hostsThatAnswer({ status }, { raise, admit });
+  const hosts = stubNodeHosts({ status }, { raise, admit });
   const clock = { now: () => 0, sleep: async () => undefined };
   try {
-    for (const { isDone, run } of raiseSteps({ plan: PLAN, hosts, clock }, 1)) {
+    for (const { isDone, run } of startNodeSteps({ plan: PLAN, hosts, clock }, 1)) {
       if (!(await isDone())) await run(() => undefined);
     }
     return { raised, ended: 'done' };

@@ -2,9 +2,9 @@
 
 import { describe, expect, test } from '@jest/globals';
 import {
+  type ClusterPlan,
+  groupByStartOrder,
   type PlannedNode,
-  type RingPlan,
-  raiseOrder,
   replicationOf,
   serialMajority,
   systemReplication,
@@ -25,7 +25,7 @@ function node(name: string, dataCentre: string, rack: string, seed = true): Plan
   return { name, dataCentre, rack, address: `10.0.0.${name.slice(5)}`, cqlPort: 9042, seed };
 }
 
-const PLAN: RingPlan = {
+const PLAN: ClusterPlan = {
   name: 'test',
   dataCentres: DATA_CENTRES,
   nodes: [
@@ -40,14 +40,14 @@ const PLAN: RingPlan = {
 const namesOf = (groups: readonly (readonly PlannedNode[])[]) => groups.map((group) => group.map(({ name }) => name));
 
 test('orders nodes by region, with a seed from each rack first', () => {
-  expect(namesOf(raiseOrder(PLAN, 1))).toEqual([['ring-2'], ['ring-3'], ['ring-1'], ['ring-4'], ['ring-5']]);
+  expect(namesOf(groupByStartOrder(PLAN, 1))).toEqual([['ring-2'], ['ring-3'], ['ring-1'], ['ring-4'], ['ring-5']]);
 });
 
 test('starts the first node and each non-seed alone', () => {
   const seeds = ['ring-1', 'ring-2', 'ring-3'].map((name, index) => node(name, 'east', `rack-${index}`));
   const later = ['ring-4', 'ring-5'].map((name, index) => node(name, 'east', `rack-${index}`, false));
   const plan = { name: 'test', dataCentres: DATA_CENTRES.slice(0, 1), nodes: [...seeds, ...later] };
-  expect(namesOf(raiseOrder(plan, 5))).toEqual([['ring-1'], ['ring-2', 'ring-3'], ['ring-4'], ['ring-5']]);
+  expect(namesOf(groupByStartOrder(plan, 5))).toEqual([['ring-1'], ['ring-2', 'ring-3'], ['ring-4'], ['ring-5']]);
 });
 
 describe('replication', () => {

@@ -1,20 +1,20 @@
 /** Test cases for `picl-idp region fence` and `unfence`. */
 
 import { afterAll, describe, expect, test } from '@jest/globals';
-import { openRingSession, type RingSession } from '../../../app/operator/cluster/ring-session.ts';
+import { type CqlSession, openCqlSession } from '../../../app/operator/cluster/ring-session.ts';
 import { ringFileTarget } from '../../../operator/cluster/ring-file.ts';
 import { type FenceOptions, fenceAndPrint } from '../../../operator/region/fence.ts';
-import type { Ring } from '../../../tools/prove/ring/ring.ts';
-import { RING_WAIT_MS_MAX } from '../../../tools/prove/ring/use-ring.ts';
+import type { TestCluster } from '../../../tools/prove/ring/ring.ts';
+import { CLUSTER_WAIT_TIMEOUT_MS } from '../../../tools/prove/ring/use-ring.ts';
 import { piclIdp } from '../support/picl-idp.ts';
 
 const MS_MAX = 60_000;
 const WEST = 'us-west-2';
 const EAST = 'us-east-1';
 
-export function fenceCases(theRing: () => Ring): void {
+export function fenceCases(theRing: () => TestCluster): void {
   /** Runs the command in this process, replying to the prompt with `answer`. */
-  const say = async (
+  const runFence = async (
     verb: 'fence' | 'unfence',
     region: string,
     { answer, ...options }: Partial<FenceOptions> & { answer?: string } = {},
@@ -28,9 +28,9 @@ export function fenceCases(theRing: () => Ring): void {
     );
     return lines;
   };
-  const withSession = async <Result>(work: (session: RingSession) => Promise<Result>) => {
+  const withSession = async <Result>(work: (session: CqlSession) => Promise<Result>) => {
     const { contact, login } = ringFileTarget(theRing().file, { contact: undefined });
-    const session = await openRingSession(contact, await login('operator'));
+    const session = await openCqlSession(contact, await login('operator'));
     return work(session).finally(() => session.close());
   };
   const rows = () =>
@@ -70,8 +70,10 @@ export function fenceCases(theRing: () => Ring): void {
             '- The fence does not move traffic. Health checks and DNS do that.',
           ].join('\n')}\n`,
         );
-        await expect(say('fence', WEST, { answer: EAST })).rejects.toThrow(`${WEST} was not changed: got "${EAST}"`);
-        expect((await say('fence', WEST, { dryRun: true })).at(-1)).toBe(
+        await expect(runFence('fence', WEST, { answer: EAST })).rejects.toThrow(
+          `${WEST} was not changed: got "${EAST}"`,
+        );
+        expect((await runFence('fence', WEST, { dryRun: true })).at(-1)).toBe(
           `${WEST} would be fenced; nothing was changed.`,
         );
         expect(await rows()).toEqual([]);
@@ -82,14 +84,14 @@ export function fenceCases(theRing: () => Ring): void {
     test(
       'is rejected for a non-serving region, or when connected to the region itself',
       async () => {
-        await expect(say('fence', 'us-east-2')).rejects.toThrow(
+        await expect(runFence('fence', 'us-east-2')).rejects.toThrow(
           `region: got "us-east-2", allowed: ${EAST}, ${WEST} (the serving regions)`,
         );
         const { address: host, cqlPort: port } = secondNode();
-        await expect(say('fence', WEST, { contact: { host, port } })).rejects.toThrow(
+        await expect(runFence('fence', WEST, { contact: { host, port } })).rejects.toThrow(
           `connected to a Cassandra node in ${WEST}: use --contact HOST:PORT to connect to a region that keeps serving`,
         );
-        await expect(say('fence', WEST, { reason: 'x'.repeat(201) })).rejects.toThrow(
+        await expect(runFence('fence', WEST, { reason: 'x'.repeat(201) })).rejects.toThrow(
           '--reason: got 201 characters, allowed: at most 200',
         );
       },
@@ -100,7 +102,7 @@ export function fenceCases(theRing: () => Ring): void {
       'is idempotent, and cannot be lifted while the region is down',
       async () => {
         await theRing().kill(secondNode());
-        const lines = await say('fence', WEST, { answer: WEST, reason: 'flooded' });
+        const lines = await runFence('fence', WEST, { answer: WEST, reason: 'flooded' });
         expect(lines.slice(6)).toEqual([
           expect.stringMatching(/^us-west-2 is fenced, since 20[\d:.TZ-]+: flooded$/),
           `To recover once ${WEST} is available again:`,
@@ -110,20 +112,20 @@ export function fenceCases(theRing: () => Ring): void {
           '4. restore traffic, starting with a small DNS weight.',
         ]);
         expect(await rows()).toEqual([{ region: WEST, fenced: true, reason: 'flooded' }]);
-        expect((await say('fence', WEST))[0]).toMatch(/^us-west-2 is fenced already, since .*: flooded$/);
-        await expect(say('unfence', WEST, { yes: true })).rejects.toThrow(
+        expect((await runFence('fence', WEST))[0]).toMatch(/^us-west-2 is fenced already, since .*: flooded$/);
+        await expect(runFence('unfence', WEST, { yes: true })).rejects.toThrow(
           /^us-west-2 is still down: no heartbeat from ring-2 at [\d.]+: start and repair its nodes first$/,
         );
         await theRing().start(secondNode());
-        await theRing().together();
+        await theRing().waitUntilAllUp();
       },
-      RING_WAIT_MS_MAX,
+      CLUSTER_WAIT_TIMEOUT_MS,
     );
 
     test(
       'is rejected for the last serving region',
       async () => {
-        await expect(say('fence', EAST, { yes: true })).rejects.toThrow(
+        await expect(runFence('fence', EAST, { yes: true })).rejects.toThrow(
           `${WEST} is fenced: unfence it first, because one region must keep serving`,
         );
       },
@@ -134,11 +136,11 @@ export function fenceCases(theRing: () => Ring): void {
       'can be lifted even if it was written with a fast clock',
       async () => {
         await fenceElsewhere(WEST, { aheadMs: 600_000 });
-        const lines = await say('unfence', WEST, { yes: true });
+        const lines = await runFence('unfence', WEST, { yes: true });
         expect(lines[0]).toBe(`Effects of unfencing ${WEST} of ${theRing().description.clusterName}:`);
         expect(lines.at(-1)).toBe(`Next: restore traffic to ${WEST}, starting with a small DNS weight.`);
         expect(await rows()).toEqual([{ region: WEST, fenced: false, reason: '' }]);
-        const json = await say('unfence', WEST, { json: true });
+        const json = await runFence('unfence', WEST, { json: true });
         expect(JSON.parse(json.join(''))).toMatchObject({ region: WEST, outcome: 'already', fenced: false });
       },
       MS_MAX,
@@ -147,14 +149,14 @@ export function fenceCases(theRing: () => Ring): void {
     test(
       'is inactive if the other region was fenced first, and both are lifted together',
       async () => {
-        await say('fence', WEST, { yes: true });
+        await runFence('fence', WEST, { yes: true });
         await fenceElsewhere(EAST, { aheadMs: 0 });
-        expect(await say('unfence', EAST, { yes: true })).toEqual([
+        expect(await runFence('unfence', EAST, { yes: true })).toEqual([
           `${EAST} is not fenced.`,
           expect.stringMatching(/^Next: /),
         ]);
-        await expect(say('fence', EAST, { yes: true })).rejects.toThrow(`${WEST} is fenced: unfence it first`);
-        await say('unfence', WEST, { yes: true });
+        await expect(runFence('fence', EAST, { yes: true })).rejects.toThrow(`${WEST} is fenced: unfence it first`);
+        await runFence('unfence', WEST, { yes: true });
         expect(await rows()).toEqual([
           { region: EAST, fenced: false, reason: '' },
           { region: WEST, fenced: false, reason: '' },
@@ -167,9 +169,9 @@ export function fenceCases(theRing: () => Ring): void {
       'on a removed region does not prevent fencing another',
       async () => {
         await fenceElsewhere('eu-west-1', { aheadMs: 0 });
-        const json = await say('fence', WEST, { yes: true, json: true });
+        const json = await runFence('fence', WEST, { yes: true, json: true });
         expect(JSON.parse(json.join(''))).toMatchObject({ region: WEST, outcome: 'done', fenced: true });
-        await say('unfence', WEST, { yes: true });
+        await runFence('unfence', WEST, { yes: true });
       },
       MS_MAX,
     );

@@ -2,18 +2,18 @@
 
 import { expect, test } from '@jest/globals';
 import type { NodeStatus } from '../../../app/cassandra-node/health/status.ts';
-import type { RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
-import type { RingSession } from '../../../app/operator/cluster/ring-session.ts';
+import type { ClusterHosts } from '../../../app/operator/cluster/ring-hosts.ts';
+import type { CqlSession } from '../../../app/operator/cluster/ring-session.ts';
 import { addNodes } from '../../../operator/ring/add/add.ts';
 import { removeNode, removeRegion } from '../../../operator/ring/remove/remove.ts';
-import { hostsThatAnswer } from '../support/ring-hosts.ts';
-import { PLAN, simulateRing } from './simulated-ring.ts';
+import { stubNodeHosts } from '../support/ring-hosts.ts';
+import { PLAN, simulateCluster } from './simulated-ring.ts';
 
 type Replicas = Record<string, number>;
 
 /** Simulates a cluster that lacks some planned nodes, and records the actions on it. */
 function ringWithout(absent: readonly string[], replicas: { claims: Replicas; rows: Replicas }) {
-  const ring = simulateRing();
+  const ring = simulateCluster();
   const did: string[] = [];
   const gone = new Set(absent);
   const has = new Map<string, Replicas>([
@@ -28,12 +28,12 @@ function ringWithout(absent: readonly string[], replicas: { claims: Replicas; ro
     const members = PLAN.nodes.filter(({ name }) => !gone.has(name)).map(({ address }) => address);
     return { ...(await ring.hosts.ask(node, 'status')), members, live: members, keyspaces: ['picl', 'picl_claims'] };
   };
-  const admit: RingHosts['admit'] = async ({ name }, mode) => {
+  const admit: ClusterHosts['admit'] = async ({ name }, mode) => {
     did.push(`${name} joins by ${mode}`);
     gone.delete(name);
     return 'admitted';
   };
-  const hosts = hostsThatAnswer(
+  const hosts = stubNodeHosts(
     {
       status,
       overview: async (node) => ({ ...(await ring.hosts.ask(node, 'overview')), status: await status(node) }),
@@ -54,7 +54,7 @@ function ringWithout(absent: readonly string[], replicas: { claims: Replicas; ro
     },
     { admit, machine: ring.hosts.machine, retire: async ({ name }) => void did.push(`${name} ends`) },
   );
-  const session: RingSession = {
+  const session: CqlSession = {
     read: async (cql, [keyspace] = []) => {
       if (cql.includes('system_schema.keyspaces')) {
         const counts = Object.entries(has.get(String(keyspace)) ?? {}).map(([name, count]) => [name, String(count)]);

@@ -1,7 +1,7 @@
 /** Tests grouping snapshots into backup sets, and selecting a set by date. */
 
 import { expect, test } from '@jest/globals';
-import { backupSets, requireEnough, setNamed } from '../../../operator/ring/restore/backup-sets.ts';
+import { backupSets, findBackupSet, requireBackupQuorum } from '../../../operator/ring/restore/backup-sets.ts';
 import { PLAN } from './simulated-ring.ts';
 
 const taken = (...times: readonly string[]) => times.map((id) => ({ id, at: Date.parse(`2026-12-${id}Z`) }));
@@ -12,7 +12,7 @@ const SETS = backupSets(
     ['ring-4', taken('22T09:02', '23T09:40', '24T09:30')],
   ]),
 );
-const idsOf = (typed: string) => [...setNamed(SETS, typed).backups.values()].map(({ id }) => id);
+const idsOf = (typed: string) => [...findBackupSet(SETS, typed).backups.values()].map(({ id }) => id);
 
 test.each(['2026-12-22', ' 2026-12-22 09:02 ', '2026-12-22t09:02:00z'])('"%s" selects the nightly set', (typed) =>
   expect(idsOf(typed)).toEqual(['22T09:10', '22T09:50', '22T09:02']),
@@ -35,15 +35,15 @@ test('a copy with the time of its original does not make the name of the backup 
 });
 
 test('a set reports its last snapshot time and its failed nodes', () =>
-  expect(setNamed(SETS, '2026-12-23')).toMatchObject({ until: '2026-12-23T09:40:00Z', failed: ['ring-2'] }));
+  expect(findBackupSet(SETS, '2026-12-23')).toMatchObject({ until: '2026-12-23T09:40:00Z', failed: ['ring-2'] }));
 
 test('requires a majority of complete racks per region, ignoring the witness and newer nodes', () => {
   const backedUp = ['ring-1', 'ring-2', 'ring-4'];
-  expect(() => requireEnough(PLAN, { backedUp, without: ['ring-5'] })).not.toThrow();
-  expect(() => requireEnough(PLAN, { backedUp, without: ['ring-3'] })).toThrow(
+  expect(() => requireBackupQuorum(PLAN, { backedUp, without: ['ring-5'] })).not.toThrow();
+  expect(() => requireBackupQuorum(PLAN, { backedUp, without: ['ring-3'] })).toThrow(
     'no snapshot of ring-3, which leaves east',
   );
-  expect(() => requireEnough(PLAN, { backedUp: backedUp.slice(0, 2), without: [] })).toThrow(
+  expect(() => requireBackupQuorum(PLAN, { backedUp: backedUp.slice(0, 2), without: [] })).toThrow(
     'ring-4, which leaves west',
   );
 });

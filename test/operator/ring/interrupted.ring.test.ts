@@ -4,18 +4,18 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
-import type { Ring } from '../../../tools/prove/ring/ring.ts';
-import { RING_WAIT_MS_MAX, useRing } from '../../../tools/prove/ring/use-ring.ts';
+import type { TestCluster } from '../../../tools/prove/ring/ring.ts';
+import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../tools/prove/ring/use-ring.ts';
 import { describeRing } from '../../support/ring/describe-ring.ts';
 
 const MS_MAX = 600_000;
 const INTERRUPTED = 130;
 
 describeRing('a rolling restart', () => {
-  let ring: Ring;
+  let ring: TestCluster;
   beforeAll(async () => {
-    ring = await useRing();
-  }, RING_WAIT_MS_MAX);
+    ring = await useTestCluster();
+  }, CLUSTER_WAIT_TIMEOUT_MS);
   afterAll(() => ring?.close());
 
   /** @param until sends SIGINT when an output line starts with this text. */

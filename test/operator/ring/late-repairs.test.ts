@@ -1,16 +1,16 @@
 /** Tests how `picl-idp doctor` reports overdue repairs. */
 
 import { expect, test } from '@jest/globals';
-import { findRepairs } from '../../../operator/doctor/ring-repairs.ts';
-import { hostsThatAnswer } from '../support/ring-hosts.ts';
+import { checkRepairs } from '../../../operator/doctor/ring-repairs.ts';
+import { stubNodeHosts } from '../support/ring-hosts.ts';
 import { PLAN } from './simulated-ring.ts';
 
 test('doctor names only the nodes whose repair is overdue', async () => {
   const find = (days: number) =>
-    findRepairs({
+    checkRepairs({
       ...{ named: 'prod', plan: PLAN },
       openHosts: () =>
-        hostsThatAnswer({
+        stubNodeHosts({
           overview: async ({ name }) => ({
             repairs: { rows: null, decisions: null, days: name === 'ring-2' ? days : 1 },
           }),

@@ -1,7 +1,7 @@
 /** Tests the operator lock: mutual exclusion, takeover and resume state. */
 
 import { expect, test } from '@jest/globals';
-import type { RingSession } from '../../../app/operator/cluster/ring-session.ts';
+import type { CqlSession } from '../../../app/operator/cluster/ring-session.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { acquireLock, type LockOptions } from '../../../operator/ring/lock.ts';
 
@@ -17,7 +17,7 @@ function changed(cql: string, parameters: readonly unknown[], row: Row | undefin
 }
 
 /** Simulates only the CQL statements that the lock uses. */
-function simulateTurns({ hasTable = true, agrees = true } = {}) {
+function simulateLockTable({ hasTable = true, agrees = true } = {}) {
   let row: Row | undefined;
   let now = 1_000_000;
   const made: string[] = [];
@@ -35,7 +35,7 @@ function simulateTurns({ hasTable = true, agrees = true } = {}) {
     return [{ address: '10.0.0.2', schema_version: agrees ? 'one' : 'another' }];
   };
   const change = async (cql: string) => void made.push(cql);
-  const session = { read, decide, change, close: async () => undefined } as unknown as RingSession;
+  const session = { read, decide, change, close: async () => undefined } as unknown as CqlSession;
   const options = (runner: string, more: Partial<LockOptions> = {}): LockOptions => ({
     open: async () => session,
     nodes: ['10.0.0.1', '10.0.0.2'],
@@ -53,7 +53,7 @@ function simulateTurns({ hasTable = true, agrees = true } = {}) {
 }
 
 test('waits for the release, and reports the holder', async () => {
-  const { options } = simulateTurns();
+  const { options } = simulateLockTable();
   const first = await acquireLock(options('one'));
   await first?.record('roll:restarting:ring-3');
   const waits: string[] = [];
@@ -68,7 +68,7 @@ test('waits for the release, and reports the holder', async () => {
 });
 
 test('passes the resume state to the next holder', async () => {
-  const { options } = simulateTurns();
+  const { options } = simulateLockTable();
   const first = await acquireLock(options('one'));
   await first?.record('roll:restarting:ring-3');
   await first?.release(false);
@@ -78,7 +78,7 @@ test('passes the resume state to the next holder', async () => {
 });
 
 test('takes over after three minutes without a heartbeat, and the old holder fails', async () => {
-  const { options, now } = simulateTurns();
+  const { options, now } = simulateLockTable();
   const first = await acquireLock(options('one'));
   const from = now();
   const second = await acquireLock(options('other'));
@@ -89,9 +89,9 @@ test('takes over after three minutes without a heartbeat, and the old holder fai
 });
 
 test('retries until the new table has propagated', async () => {
-  const { options, session } = simulateTurns();
+  const { options, session } = simulateLockTable();
   let refusals = 2;
-  const decide: RingSession['decide'] = async (cql, parameters) => {
+  const decide: CqlSession['decide'] = async (cql, parameters) => {
     refusals -= 1;
     if (refusals >= 0) throw new StoreUnavailable('table operator_turns does not exist');
     return session.decide(cql, parameters);
@@ -102,7 +102,7 @@ test('retries until the new table has propagated', async () => {
 });
 
 test('retries an update while the cluster is unavailable', async () => {
-  const { options, session } = simulateTurns();
+  const { options, session } = simulateLockTable();
   let refusals = 0;
   const open = async () => {
     if (refusals > 0) {
@@ -119,16 +119,16 @@ test('retries an update while the cluster is unavailable', async () => {
 });
 
 test('creates the table on first use, unless the nodes disagree on the schema', async () => {
-  const fresh = simulateTurns({ hasTable: false });
+  const fresh = simulateLockTable({ hasTable: false });
   await (await acquireLock(fresh.options('one')))?.release(true);
   expect(fresh.made).toEqual([expect.stringContaining('CREATE TABLE IF NOT EXISTS picl_claims.operator_turns')]);
-  const mixed = simulateTurns({ hasTable: false, agrees: false });
+  const mixed = simulateLockTable({ hasTable: false, agrees: false });
   expect(await acquireLock(mixed.options('one'))).toBeUndefined();
   expect(mixed.made).toEqual([]);
 });
 
 test('retries a CREATE TABLE that timed out', async () => {
-  const { options, session, made } = simulateTurns({ hasTable: false });
+  const { options, session, made } = simulateLockTable({ hasTable: false });
   const change = async (cql: string) => {
     await session.change(cql);
     if (made.length === 1) throw new StoreUnavailable('timeout at EACH_QUORUM', { outcomeUnknown: true });
@@ -140,7 +140,7 @@ test('retries a CREATE TABLE that timed out', async () => {
 });
 
 test('ignores the schema version of a node that is known to be down', async () => {
-  const ring = simulateTurns({ hasTable: false, agrees: false });
+  const ring = simulateLockTable({ hasTable: false, agrees: false });
   const before = ring.now();
   const lock = await acquireLock(ring.options('one', { away: ['10.0.0.2'] }));
   expect({ hasLock: lock !== undefined, waited: ring.now() - before }).toEqual({ hasLock: true, waited: 0 });
@@ -148,7 +148,7 @@ test('ignores the schema version of a node that is known to be down', async () =
 });
 
 test('preserves the resume state across a repair', async () => {
-  const { options } = simulateTurns();
+  const { options } = simulateLockTable();
   const stopped = await acquireLock(options('one'));
   await stopped?.record('replace:streaming:ring-2');
   await stopped?.release(false);

@@ -1,21 +1,21 @@
 /** Tests the problems and the table that `picl-idp ring status` prints. */
 
 import { expect, test } from '@jest/globals';
-import { needsOf, type ReportedNode } from '../../../operator/ring/status/needs.ts';
+import { findNodeProblems, type ReportedNode } from '../../../operator/ring/status/needs.ts';
 import { statusPage } from '../../../operator/ring/status/page.ts';
-import { surveyRing } from '../../../operator/ring/survey.ts';
-import { PLAN, simulateRing } from './simulated-ring.ts';
+import { surveyNodes } from '../../../operator/ring/survey.ts';
+import { PLAN, simulateCluster } from './simulated-ring.ts';
 
 const HOUR_MS = 3_600_000;
 const NOW = Date.parse('2027-01-01T00:00:00Z');
 const REPAIRED = { rows: '2026-12-24T20:00:00.000Z', decisions: '2026-12-31T00:00:00.000Z', days: 7 };
 
 async function look(
-  change: (reports: readonly ReportedNode[], ring: ReturnType<typeof simulateRing>) => readonly ReportedNode[],
+  change: (reports: readonly ReportedNode[], ring: ReturnType<typeof simulateCluster>) => readonly ReportedNode[],
 ) {
-  const ring = simulateRing();
-  const reports = change(await surveyRing(ring.hosts, PLAN.nodes), ring);
-  return { reports, needs: needsOf(reports, { named: 'prod', now: NOW }) };
+  const ring = simulateCluster();
+  const reports = change(await surveyNodes(ring.hosts, PLAN.nodes), ring);
+  return { reports, needs: findNodeProblems(reports, { named: 'prod', now: NOW }) };
 }
 
 test('reports no problems for a healthy cluster', async () => {
@@ -61,10 +61,10 @@ test('suggests a fix for each problem', async () => {
 });
 
 test('prints a row for every node, including one that is down', async () => {
-  const ring = simulateRing();
+  const ring = simulateCluster();
   ring.stateOf({ name: 'ring-4' }).awayUntil = Number.POSITIVE_INFINITY;
-  const reports = await surveyRing(ring.hosts, PLAN.nodes);
-  const needs = needsOf(reports, { named: 'prod', now: NOW });
+  const reports = await surveyNodes(ring.hosts, PLAN.nodes);
+  const needs = findNodeProblems(reports, { named: 'prod', now: NOW });
   expect([...statusPage(PLAN, { reports, needs, now: 50 * HOUR_MS })]).toEqual([
     'test: 4 of 5 Cassandra nodes are healthy',
     'node    region  rack  state      Cassandra  uptime  disk  hints  repaired  certificates  backup',

@@ -1,7 +1,7 @@
 /** Tests the schema agreement check that precedes migrations. */
 
 import { expect, test } from '@jest/globals';
-import { requireOneSchema } from '../../../operator/cluster/one-schema.ts';
+import { requireSchemaAgreement } from '../../../operator/cluster/one-schema.ts';
 import { PLAN } from './simulated-ring.ts';
 
 const [FIRST, ...OTHERS] = PLAN.nodes.map(({ address }) => address);
@@ -19,7 +19,7 @@ function requireAfter(changesAt: number) {
     cql.includes('system.local')
       ? [{ address: FIRST, schema_version: 'a' }]
       : OTHERS.map((address) => ({ address, schema_version: now < changesAt ? 'b' : 'a' }));
-  return requireOneSchema({ read }, { target: { named: 'prod', plan: PLAN }, clock });
+  return requireSchemaAgreement({ read }, { target: { named: 'prod', plan: PLAN }, clock });
 }
 
 test('accepts nodes that agree within seconds', async () => {

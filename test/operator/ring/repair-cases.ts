@@ -2,12 +2,12 @@
 
 import { describe, expect, test } from '@jest/globals';
 import { HINT_WINDOW_MS } from '../../../app/cassandra-node/configuration/description.ts';
-import { openRingSession } from '../../../app/operator/cluster/ring-session.ts';
+import { openCqlSession } from '../../../app/operator/cluster/ring-session.ts';
 import { ringFileTarget } from '../../../operator/cluster/ring-file.ts';
-import { dailyRepairBy } from '../../../tools/prove/ring/daily-repair.ts';
+import { runDailyPaxosRepair } from '../../../tools/prove/ring/daily-repair.ts';
 import { scheduleRepairs, setHintWindow } from '../../../tools/prove/ring/management.ts';
-import type { RingNode } from '../../../tools/prove/ring/plan.ts';
-import type { Ring } from '../../../tools/prove/ring/ring.ts';
+import type { TestNode } from '../../../tools/prove/ring/plan.ts';
+import type { TestCluster } from '../../../tools/prove/ring/ring.ts';
 import { until } from '../../support/until.ts';
 import { piclIdp } from '../support/picl-idp.ts';
 
@@ -16,7 +16,7 @@ const REPAIRED_MS_MAX = 120_000;
 const REGION = 'repair-cases';
 
 /** @param theRing returns a cluster with one node in each of two regions. */
-export function repairCases(theRing: () => Ring): void {
+export function repairCases(theRing: () => TestCluster): void {
   const theNodes = () => {
     const [one, other] = theRing().nodes;
     if (one === undefined || other === undefined) throw new RangeError('the ring lacks a node');
@@ -32,7 +32,7 @@ export function repairCases(theRing: () => Ring): void {
       session.write('INSERT INTO picl.event_hours (region, hour) VALUES (?, ?)', [REGION, hour]),
     );
     await theRing().start(other);
-    await theRing().together();
+    await theRing().waitUntilAllUp();
     await setHintWindow(one, HINT_WINDOW_MS);
   }
 
@@ -45,7 +45,7 @@ export function repairCases(theRing: () => Ring): void {
   test(
     'a node runs and records its Paxos repair in its time slot',
     async () => {
-      await dailyRepairBy(theNodes().one);
+      await runDailyPaxosRepair(theNodes().one);
       const repairs = await withSession(theRing(), theNodes().one, (session) =>
         session.read('SELECT keyspace_name, options_primary_range, status FROM system_views.repairs'),
       );
@@ -97,12 +97,12 @@ export function repairCases(theRing: () => Ring): void {
 }
 
 async function withSession<Result>(
-  ring: Ring,
-  node: RingNode,
-  use: (session: Awaited<ReturnType<typeof openRingSession>>) => Promise<Result>,
+  ring: TestCluster,
+  node: TestNode,
+  use: (session: Awaited<ReturnType<typeof openCqlSession>>) => Promise<Result>,
 ): Promise<Result> {
   const target = ringFileTarget(ring.file, { contact: { host: node.address, port: node.cqlPort } });
-  const session = await openRingSession(target.contact, await target.login('operator'));
+  const session = await openCqlSession(target.contact, await target.login('operator'));
   try {
     return await use(session);
   } finally {

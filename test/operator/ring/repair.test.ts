@@ -1,17 +1,17 @@
 /** Tests the order, retries and resumption of manual repairs. */
 
 import { expect, test } from '@jest/globals';
-import type { NodeAnswer } from '../../../app/cassandra-node/commands/table.ts';
-import type { RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
-import { type RepairProgress, repairRing } from '../../../operator/ring/repair/repair.ts';
-import { hostsThatAnswer } from '../support/ring-hosts.ts';
+import type { NodeResult } from '../../../app/cassandra-node/commands/table.ts';
+import type { ClusterPlan } from '../../../app/operator/cluster/ring-plan.ts';
+import { type RepairProgress, repairCluster } from '../../../operator/ring/repair/repair.ts';
+import { stubNodeHosts } from '../support/ring-hosts.ts';
 
 const NODES = ['ring-1', 'ring-2'].map((name, index) => ({
   ...{ name, dataCentre: 'us-east-1', rack: `use1-az${index + 1}`, address: `198.18.1.${index + 1}` },
   cqlPort: 9042,
   seed: true,
 }));
-const PLAN: RingPlan = {
+const PLAN: ClusterPlan = {
   name: 'test',
   dataCentres: [{ name: 'us-east-1', holds: 'everything', replicationFactor: 2 }],
   nodes: NODES,
@@ -24,7 +24,7 @@ interface RepairCase {
   /** Simulates a release that does not report Cassandra's start time. */
   readonly isOlder?: boolean;
   /** The repair states of successive polls. Later polls return `done`. */
-  readonly looks?: readonly Partial<NodeAnswer<'repair-look'>>[];
+  readonly looks?: readonly Partial<NodeResult<'repair-look'>>[];
   /** The live nodes of successive polls. */
   readonly live?: readonly (readonly string[])[];
   /** Rows of Cassandra's repair history. */
@@ -39,7 +39,7 @@ async function repairing({ only, since, isOlder = false, looks = [], live = [], 
   const asked: unknown[] = [];
   const noted: string[] = [];
   let now = 0;
-  const hosts = hostsThatAnswer({
+  const hosts = stubNodeHosts({
     status: async () => ({
       live: seen.shift() ?? NODES.map(({ address }) => address),
       keyspaces: ['system', 'system_auth', 'picl', 'picl_claims'],
@@ -54,7 +54,7 @@ async function repairing({ only, since, isOlder = false, looks = [], live = [], 
       return {};
     },
   });
-  const repaired = repairRing({
+  const repaired = repairCluster({
     ...{ plan: PLAN, hosts, since },
     only: NODES.find(({ name }) => name === only),
     session: { read: async (cql) => (cql.includes('parent_repair_history') ? repairs : [PART]) },

@@ -2,10 +2,10 @@
 
 import { expect, test } from '@jest/globals';
 import type { Admission } from '../../../app/cassandra-node/configuration/admit.ts';
-import type { RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
+import type { ClusterHosts } from '../../../app/operator/cluster/ring-hosts.ts';
 import { type ReplaceContext, replaceNode } from '../../../operator/ring/replace/replace.ts';
-import { hostsThatAnswer } from '../support/ring-hosts.ts';
-import { PLAN, simulateRing } from './simulated-ring.ts';
+import { stubNodeHosts } from '../support/ring-hosts.ts';
+import { PLAN, simulateCluster } from './simulated-ring.ts';
 
 const [, NODE] = PLAN.nodes;
 
@@ -22,13 +22,13 @@ interface Lost {
 /** @returns the actions in order, the outcome and the recorded states. */
 async function replace({ volume, newVolume = false, left, away = [] }: Lost) {
   if (NODE === undefined) throw new RangeError('the plan has no second node');
-  const ring = simulateRing();
+  const ring = simulateCluster();
   for (const name of away) ring.stateOf({ name }).awayUntil = Number.POSITIVE_INFINITY;
   const did: string[] = [];
   let held = volume;
   const lose = () => Object.assign(ring.stateOf(NODE), { awayUntil: Number.POSITIVE_INFINITY });
   if (volume !== 'has-rows') lose();
-  const admit: RingHosts['admit'] = async (_node, mode) => {
+  const admit: ClusterHosts['admit'] = async (_node, mode) => {
     if (held === undefined) throw new Error('the instance is not responding');
     if (held !== 'empty' || mode === undefined) return held;
     did.push(`admit as ${mode}`);
@@ -41,8 +41,8 @@ async function replace({ volume, newVolume = false, left, away = [] }: Lost) {
     did.push('new volume');
     held = 'empty';
   };
-  const hosts: RingHosts = {
-    ...hostsThatAnswer(
+  const hosts: ClusterHosts = {
+    ...stubNodeHosts(
       {
         status: async (node) => ({ ...(await ring.hosts.ask(node, 'status')), keyspaces: ['picl'] }),
         overview: (node) => ring.hosts.ask(node, 'overview'),

@@ -3,25 +3,25 @@
 import { beforeEach, expect, test } from '@jest/globals';
 import type { JournalEntry } from '../../../app/storage/journal/entries.ts';
 import { replayEntry } from '../../../operator/ring/restore/replay.ts';
-import { memoryRing, storeOver } from '../../storage/cassandra/ring-store.ts';
-import { accountOf, BIRTH, freshRecords } from '../../storage/records.ts';
+import { memoryCluster, storeOver } from '../../storage/cassandra/ring-store.ts';
+import { accountOf, CREATED_AT, freshRecords } from '../../storage/records.ts';
 
 beforeEach(freshRecords);
 
 async function replayed(...entries: readonly object[]) {
-  const { store } = storeOver(memoryRing());
+  const { store } = storeOver(memoryCluster());
   const before = accountOf(1);
   const user = { service: 'sync-1.5', email: `${before.uid}@host` };
   await store.createAccount(before, { replacesUid: undefined, events: [] });
   await store.addNode(user.service, { node: 'https://n.example', capacity: 10 });
   await store.assignUser(user, {
     seen: undefined,
-    claims: { generation: BigInt(BIRTH), keysChangedAt: 1n, clientState: 'aa' },
+    claims: { generation: BigInt(CREATED_AT), keysChangedAt: 1n, clientState: 'aa' },
   });
   const did = [];
   for (const entry of entries)
     did.push(
-      await replayEntry({ uid: before.uid, at: BIRTH, ...entry } as JournalEntry, {
+      await replayEntry({ uid: before.uid, at: CREATED_AT, ...entry } as JournalEntry, {
         store,
         accountsHost: 'host',
         now: Date.now,
@@ -34,17 +34,17 @@ async function replayed(...entries: readonly object[]) {
 
 test('disables a replaced password, keeps the keys, and revokes its credentials at token servers', async () => {
   const { did, before, account, leastAtServices } = await replayed(
-    { kind: 'reset', generation: BIRTH + 9 },
-    { kind: 'passwordChange', generation: BIRTH + 5 },
+    { kind: 'reset', generation: CREATED_AT + 9 },
+    { kind: 'passwordChange', generation: CREATED_AT + 5 },
   );
   expect(did).toEqual(['mustReset', undefined]);
   expect(account).toEqual({ ...before, authSalt: 'f'.repeat(64) });
-  expect(leastAtServices).toBe(BigInt(BIRTH + 8));
+  expect(leastAtServices).toBe(BigInt(CREATED_AT + 8));
 });
 
 test("keeps a current password, and ignores another account's deletion", async () => {
   const { before, account } = await replayed(
-    { kind: 'reset', generation: BIRTH },
+    { kind: 'reset', generation: CREATED_AT },
     { kind: 'delete', uid: 'cd'.repeat(16) },
   );
   expect(account).toEqual(before);

@@ -7,7 +7,7 @@ import { expect, test } from '@jest/globals';
 import { ringFileTarget } from '../../../operator/cluster/ring-file.ts';
 import { withStore } from '../../../operator/ring/restore/operator-store.ts';
 import { backUp } from '../../../tools/prove/ring/night.ts';
-import type { Ring } from '../../../tools/prove/ring/ring.ts';
+import type { TestCluster } from '../../../tools/prove/ring/ring.ts';
 import { withRetries } from '../../../tools/prove/workload/with-retries.ts';
 import { accountOf, sessionOf } from '../../storage/records.ts';
 import { piclIdp } from '../support/picl-idp.ts';
@@ -15,7 +15,7 @@ import { piclIdp } from '../support/picl-idp.ts';
 const MS_MAX = 900_000;
 const ASKER = { clientAddress: 'test' };
 
-export function restoreCases(theRing: () => Ring): void {
+export function restoreCases(theRing: () => TestCluster): void {
   const ring = (...parameters: readonly string[]) =>
     piclIdp(['ring', ...parameters, '--yes', '--ring', theRing().file]);
   const inStore = (use: Parameters<typeof withStore>[2]) =>

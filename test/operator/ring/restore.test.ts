@@ -1,22 +1,22 @@
 /** Tests that a restore resumes from any step, and that old and restored nodes never run together. */
 
 import { expect, test } from '@jest/globals';
-import { CommandUnknown, type RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
+import { type ClusterHosts, CommandUnknown } from '../../../app/operator/cluster/ring-hosts.ts';
 import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
 import { MIGRATIONS } from '../../../app/storage/cassandra/migrations/list.ts';
 import type { OperationContext } from '../../../operator/ring/operation.ts';
 import { CREDENTIAL_TABLES } from '../../../operator/ring/restore/closed-ring.ts';
 import { restoreNode } from '../../../operator/ring/restore/one-node.ts';
 import { type RestoreState, refuseHalfRestored } from '../../../operator/ring/restore/volumes.ts';
-import { restoreRing } from '../../../operator/ring/restore/whole-ring.ts';
-import { hostsThatAnswer } from '../support/ring-hosts.ts';
-import { PLAN, simulateRing } from './simulated-ring.ts';
+import { restoreCluster } from '../../../operator/ring/restore/whole-ring.ts';
+import { stubNodeHosts } from '../support/ring-hosts.ts';
+import { PLAN, simulateCluster } from './simulated-ring.ts';
 
 const DAY_MS = 86_400_000;
 type Volume = RestoreState & { rows: string };
 
 function simulateVolumes({ members = PLAN.nodes.map(({ address }) => address) } = {}) {
-  const ring = simulateRing();
+  const ring = simulateCluster();
   const volumes: Volume[] = PLAN.nodes.map(() => ({
     backup: null,
     stage: 'none',
@@ -33,7 +33,7 @@ function simulateVolumes({ members = PLAN.nodes.map(({ address }) => address) } 
     if (did.length >= stopAt) throw new Error('stopped');
     did.push(what);
   };
-  const admit: RingHosts['admit'] = async (node, mode) => {
+  const admit: ClusterHosts['admit'] = async (node, mode) => {
     const volume = of(node);
     if (volume.stage !== 'waits' && volume.rows !== '') return 'has-rows';
     if (mode === undefined) return volume.rows === '' ? 'empty' : 'restored';
@@ -42,7 +42,7 @@ function simulateVolumes({ members = PLAN.nodes.map(({ address }) => address) } 
     if (running().size > 1) did.push('MIXED');
     return 'admitted';
   };
-  const hosts = hostsThatAnswer(
+  const hosts = stubNodeHosts(
     {
       status: async (node) => ({ ...(await ring.hosts.ask(node, 'status')), members }),
       overview: (node) => ring.hosts.ask(node, 'overview'),
@@ -70,7 +70,7 @@ function simulateVolumes({ members = PLAN.nodes.map(({ address }) => address) } 
   const restore = (id: string, { deeds = Number.POSITIVE_INFINITY } = {}) => {
     stopAt = did.length + deeds;
     const backups = new Map(PLAN.nodes.slice(0, 4).map(({ name }) => [name, { id, at: 0 }]));
-    return restoreRing(
+    return restoreCluster(
       { at: 20 * DAY_MS, backups },
       {
         ...context,
@@ -191,7 +191,7 @@ test('rejects a backup from before the node was removed and added again', async 
   Object.assign(volumes[1] ?? {}, { backup: 'sunday', stage: 'restore-node' });
   const node = PLAN.nodes[1] as PlannedNode;
   const { ask } = context.hosts;
-  const hosts = hostsThatAnswer({
+  const hosts = stubNodeHosts({
     status: async (asked) => ({ ...(await ask(asked, 'status')), hostIds: { [node.address]: 'its successor' } }),
     overview: (asked) => (asked === node ? Promise.reject(new Error('it is aside')) : ask(asked, 'overview')),
     'restore-look': (asked) => ask(asked, 'restore-look'),

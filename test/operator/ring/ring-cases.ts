@@ -3,14 +3,14 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { describe, expect, test } from '@jest/globals';
-import type { Ring } from '../../../tools/prove/ring/ring.ts';
-import { RING_WAIT_MS_MAX } from '../../../tools/prove/ring/use-ring.ts';
+import type { TestCluster } from '../../../tools/prove/ring/ring.ts';
+import { CLUSTER_WAIT_TIMEOUT_MS } from '../../../tools/prove/ring/use-ring.ts';
 import { piclIdp } from '../support/picl-idp.ts';
 
 const MS_MAX = 60_000;
 const PROGRAM = ['--disable-warning=ExperimentalWarning', 'operator/picl-idp.ts'];
 
-export function ringCases(theRing: () => Ring): void {
+export function ringCases(theRing: () => TestCluster): void {
   const ring = (...parameters: readonly string[]) => {
     const [command = '', ...options] = parameters;
     return piclIdp(['ring', command, '--ring', theRing().file, ...options]);
@@ -62,7 +62,7 @@ export function ringCases(theRing: () => Ring): void {
         expect(after.map((at: number, index: number) => at > before[index])).toEqual([true, true]);
         expect((await ring('status')).stdout).toMatch(/: 2 of 2 Cassandra nodes are healthy\n/);
       },
-      RING_WAIT_MS_MAX,
+      CLUSTER_WAIT_TIMEOUT_MS,
     );
 
     test(
@@ -85,14 +85,14 @@ export function ringCases(theRing: () => Ring): void {
           ),
         });
         await theRing().start(second);
-        await theRing().together();
+        await theRing().waitUntilAllUp();
       },
-      RING_WAIT_MS_MAX,
+      CLUSTER_WAIT_TIMEOUT_MS,
     );
   });
 }
 
-async function piped({ file }: Ring, lines: readonly string[]) {
+async function piped({ file }: TestCluster, lines: readonly string[]) {
   const child = spawn(process.execPath, [...PROGRAM, 'ring', 'cql', '--ring', file]);
   child.stdin.end(lines.map((line) => `${line}\n`).join(''));
   const [stdout, stderr, [code]] = await Promise.all([

@@ -1,23 +1,23 @@
 /** Tests node selection, ordering, health checks and resumption in a rolling restart. */
 
 import { expect, test } from '@jest/globals';
-import { CommandUnknown, type RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
+import { type ClusterHosts, CommandUnknown } from '../../../app/operator/cluster/ring-hosts.ts';
 import type { ClusterLock } from '../../../operator/ring/lock.ts';
-import type { RollWish } from '../../../operator/ring/roll/renewals.ts';
-import { type RollProgress, rollRing } from '../../../operator/ring/roll/roll.ts';
-import { AWAY_MS, PLAN, simulateRing } from './simulated-ring.ts';
+import type { RollSelection } from '../../../operator/ring/roll/renewals.ts';
+import { type RollProgress, rollingRestart } from '../../../operator/ring/roll/roll.ts';
+import { DOWNTIME_MS, PLAN, simulateCluster } from './simulated-ring.ts';
 
-type Simulated = ReturnType<typeof simulateRing>;
+type Simulated = ReturnType<typeof simulateCluster>;
 
-async function roll({ hosts, clock }: Simulated, selection: RollWish = {}, lock?: ClusterLock) {
+async function roll({ hosts, clock }: Simulated, selection: RollSelection = {}, lock?: ClusterLock) {
   const progress: RollProgress[] = [];
   const onProgress = (one: RollProgress) => progress.push(one);
-  const restarted = await rollRing({ plan: PLAN, hosts, clock, selection, lock, onProgress });
+  const restarted = await rollingRestart({ plan: PLAN, hosts, clock, selection, lock, onProgress });
   return { restarted, progress };
 }
 
 /** A fake, uncontended lock. */
-function turnAfter(left: string | undefined) {
+function fakeLock(left: string | undefined) {
   const begun: string[] = [];
   const begin = async (work: string) => {
     begun.push(work);
@@ -26,34 +26,34 @@ function turnAfter(left: string | undefined) {
 }
 
 test('restarts only nodes with pending changes, the witness first', async () => {
-  const ring = simulateRing();
+  const ring = simulateCluster();
   ring.stateOf({ name: 'ring-2' }).isCurrent = false;
   ring.stateOf({ name: 'ring-5' }).waitsForRestart = ['cassandra.yaml: num_tokens'];
   const { restarted, progress } = await roll(ring);
   expect(restarted).toEqual(['ring-5', 'ring-2']);
   expect(progress.filter(({ state }) => state !== 'waiting')).toEqual([
     { node: 'ring-5', state: 'begun', detail: 'pending settings: cassandra.yaml: num_tokens' },
-    { node: 'ring-5', state: 'done', seconds: AWAY_MS / 1000 },
+    { node: 'ring-5', state: 'done', seconds: DOWNTIME_MS / 1000 },
     { node: 'ring-1', state: 'needs nothing' },
     { node: 'ring-3', state: 'needs nothing' },
     { node: 'ring-2', state: 'begun', detail: 'the launch template changed' },
-    { node: 'ring-2', state: 'done', seconds: AWAY_MS / 1000 },
+    { node: 'ring-2', state: 'done', seconds: DOWNTIME_MS / 1000 },
     { node: 'ring-4', state: 'needs nothing' },
   ]);
   expect((await roll(ring)).restarted).toEqual([]);
 });
 
 test('restarts one node at a time by rack, and waits for its hints', async () => {
-  const ring = simulateRing();
+  const ring = simulateCluster();
   const begunAt = ring.clock.now();
   const { restarted } = await roll(ring, { startedBefore: begunAt });
   expect(restarted).toEqual(['ring-5', 'ring-1', 'ring-3', 'ring-2', 'ring-4']);
   expect(ring.awayMax()).toBe(1);
-  expect(ring.clock.now() - begunAt).toBeGreaterThanOrEqual(2 * AWAY_MS * PLAN.nodes.length);
+  expect(ring.clock.now() - begunAt).toBeGreaterThanOrEqual(2 * DOWNTIME_MS * PLAN.nodes.length);
 });
 
 test('resumes with the nodes that have not restarted yet', async () => {
-  const ring = simulateRing();
+  const ring = simulateCluster();
   const selection = { startedBefore: ring.clock.now() };
   const { renew } = ring.hosts;
   const hosts = {
@@ -64,14 +64,14 @@ test('resumes with the nodes that have not restarted yet', async () => {
     },
   };
   await expect(roll({ ...ring, hosts }, selection)).rejects.toThrow('the run ends here');
-  const lock = turnAfter('roll:restarting:ring-1');
+  const lock = fakeLock('roll:restarting:ring-1');
   expect((await roll(ring, selection, lock)).restarted).toEqual(['ring-3', 'ring-2', 'ring-4']);
   expect(lock.begun.slice(0, 2)).toEqual(['roll:restarting:ring-3', '']);
   expect(ring.awayMax()).toBe(1);
 });
 
 test('restarts nothing while another node is down', async () => {
-  const ring = simulateRing();
+  const ring = simulateCluster();
   ring.stateOf({ name: 'ring-3' }).awayUntil = Number.POSITIVE_INFINITY;
   await expect(roll(ring, { node: 'ring-4', startedBefore: ring.clock.now() })).rejects.toThrow(
     'cannot restart a node while another is unhealthy: ring-3: Cassandra does not answer; fix it, then run this command again',
@@ -80,15 +80,15 @@ test('restarts nothing while another node is down', async () => {
 });
 
 test('can restart the unhealthy node itself', async () => {
-  const ring = simulateRing();
+  const ring = simulateCluster();
   ring.stateOf({ name: 'ring-3' }).awayUntil = Number.POSITIVE_INFINITY;
   const selection = { node: 'ring-3', startedBefore: ring.clock.now() };
-  expect((await roll(ring, selection, turnAfter('roll:restarting:ring-3'))).restarted).toEqual(['ring-3']);
+  expect((await roll(ring, selection, fakeLock('roll:restarting:ring-3'))).restarted).toEqual(['ring-3']);
 });
 
 test('restarts nodes whose release lacks the overview command', async () => {
-  const ring = simulateRing();
-  const hosts: RingHosts = {
+  const ring = simulateCluster();
+  const hosts: ClusterHosts = {
     ...ring.hosts,
     ask: (node, command, ...parameters) =>
       command === 'overview'
@@ -101,7 +101,7 @@ test('restarts nodes whose release lacks the overview command', async () => {
 });
 
 test('starts a node that has no instance', async () => {
-  const ring = simulateRing();
+  const ring = simulateCluster();
   const { machine } = ring.hosts;
   const hosts = {
     ...ring.hosts,
@@ -120,15 +120,15 @@ test('starts a node that has no instance', async () => {
 });
 
 test('fails instead of skipping a node that cannot be queried', async () => {
-  const ring = simulateRing();
+  const ring = simulateCluster();
   const hosts = { ...ring.hosts, machine: () => Promise.reject(new Error('Rate exceeded')) };
   const plan = { ...PLAN, nodes: PLAN.nodes.slice(0, 1) };
   const context = { plan, hosts, clock: ring.clock, selection: {}, lock: undefined, onProgress: () => undefined };
-  await expect(rollRing(context)).rejects.toThrow('ring-1: Rate exceeded');
+  await expect(rollingRestart(context)).rejects.toThrow('ring-1: Rate exceeded');
 });
 
 test('rejects an unknown node name', async () => {
-  await expect(roll(simulateRing(), { node: 'ring-9' })).rejects.toThrow(
+  await expect(roll(simulateCluster(), { node: 'ring-9' })).rejects.toThrow(
     '--node: got "ring-9", allowed: ring-1, ring-2, ring-3, ring-4, ring-5',
   );
 });

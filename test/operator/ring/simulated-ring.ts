@@ -2,8 +2,8 @@
 
 import type { NodeOverview } from '../../../app/cassandra-node/commands/overview.ts';
 import type { NodeStatus } from '../../../app/cassandra-node/health/status.ts';
-import type { PlannedNode, RingPlan } from '../../../app/operator/cluster/ring-plan.ts';
-import { hostsThatAnswer } from '../support/ring-hosts.ts';
+import type { ClusterPlan, PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
+import { stubNodeHosts } from '../support/ring-hosts.ts';
 
 const place = (number: number, dataCentre: string, rack: string): PlannedNode => ({
   ...{ name: `ring-${number}`, dataCentre, rack, address: `10.0.0.${number}` },
@@ -11,7 +11,7 @@ const place = (number: number, dataCentre: string, rack: string): PlannedNode =>
 });
 
 /** Two serving regions and a witness. One rack has two nodes. */
-export const PLAN: RingPlan = {
+export const PLAN: ClusterPlan = {
   name: 'test',
   dataCentres: [
     { name: 'east', holds: 'everything', replicationFactor: 3 },
@@ -25,7 +25,7 @@ export const PLAN: RingPlan = {
 };
 
 /** A node's downtime when its instance is replaced. */
-export const AWAY_MS = 60_000;
+export const DOWNTIME_MS = 60_000;
 
 interface SimulatedNode {
   isCurrent: boolean;
@@ -38,7 +38,7 @@ interface SimulatedNode {
   missesUntil: number;
 }
 
-export function simulateRing() {
+export function simulateCluster() {
   let now = 1_000_000;
   const clock = {
     now: () => now,
@@ -82,7 +82,7 @@ export function simulateRing() {
       repairs: { rows: '1970-01-03T00:00:00.000Z', decisions: '1970-01-03T00:00:00.000Z', days: 0 },
     };
   };
-  const hosts = hostsThatAnswer(
+  const hosts = stubNodeHosts(
     { status: statusOf, overview: overviewOf },
     {
       machine: async (node) => {
@@ -92,9 +92,9 @@ export function simulateRing() {
       renew: async (node) => {
         renewed.push(node.name);
         const before = stateOf(node);
-        const back = now + AWAY_MS;
+        const back = now + DOWNTIME_MS;
         Object.assign(before, { isCurrent: true, waitsForRestart: [], awayUntil: back, startedAt: now });
-        Object.assign(before, { machine: before.machine + 1, missesUntil: back + AWAY_MS });
+        Object.assign(before, { machine: before.machine + 1, missesUntil: back + DOWNTIME_MS });
         awayMax = Math.max(awayMax, PLAN.nodes.filter((one) => !isUp(one)).length);
       },
     },

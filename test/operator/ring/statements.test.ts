@@ -1,7 +1,7 @@
 /** Tests splitting text into CQL statements. */
 
 import { expect, test } from '@jest/globals';
-import { cutStatements } from '../../../operator/ring/cql/statements.ts';
+import { splitStatements } from '../../../operator/ring/cql/statements.ts';
 
 test.each([
   ['two statements on one line', 'SELECT 1; SELECT 2;', ['SELECT 1', 'SELECT 2'], ''],
@@ -20,10 +20,10 @@ test.each([
   ['a batch', 'BEGIN BATCH UPDATE a; UPDATE b; APPLY BATCH;', ['BEGIN BATCH UPDATE a; UPDATE b; APPLY BATCH'], ''],
   ['nothing', ' ; \n;', [], ''],
 ])('%s', (_what, text, statements, rest) => {
-  expect(cutStatements(text)).toEqual({ statements, rest });
+  expect(splitStatements(text)).toEqual({ statements, rest });
 });
 
 test('a block comment continues across inputs', () => {
-  const { rest } = cutStatements('/* SELECT 1;\n');
-  expect(cutStatements(`${rest}SELECT 2; */ SELECT 3;`).statements).toEqual(['SELECT 3']);
+  const { rest } = splitStatements('/* SELECT 1;\n');
+  expect(splitStatements(`${rest}SELECT 2; */ SELECT 3;`).statements).toEqual(['SELECT 3']);
 });

@@ -4,12 +4,12 @@ import { expect, test } from '@jest/globals';
 import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
 import { refuseMixedMajors } from '../../../operator/cluster/one-major.ts';
 import type { OperationContext } from '../../../operator/ring/operation.ts';
-import { upgradeRing } from '../../../operator/ring/upgrade/upgrade.ts';
-import { hostsThatAnswer } from '../support/ring-hosts.ts';
-import { PLAN, simulateRing } from './simulated-ring.ts';
+import { upgradeCluster } from '../../../operator/ring/upgrade/upgrade.ts';
+import { stubNodeHosts } from '../support/ring-hosts.ts';
+import { PLAN, simulateCluster } from './simulated-ring.ts';
 
 async function upgrade({ done = '', forgotten = '', backupHours = 1 }) {
-  const ring = simulateRing();
+  const ring = simulateCluster();
   for (const node of PLAN.nodes) ring.stateOf(node).isCurrent = [done, forgotten].includes(node.name);
   const did = ring.renewed;
   const status = async (node: PlannedNode) => ({
@@ -23,7 +23,7 @@ async function upgrade({ done = '', forgotten = '', backupHours = 1 }) {
       if (did.at(-1) !== what) did.push(what);
       return answer;
     };
-  const hosts = hostsThatAnswer(
+  const hosts = stubNodeHosts(
     {
       status,
       overview: async (node) => ({ ...(await ring.hosts.ask(node, 'overview')), status: await status(node) }),
@@ -35,7 +35,7 @@ async function upgrade({ done = '', forgotten = '', backupHours = 1 }) {
   );
   const context = { plan: PLAN, hosts, clock: ring.clock, onProgress: () => undefined } as unknown as OperationContext;
   const backups = new Map([['ring-1', [{ id: 'one', at: ring.clock.now() - backupHours * 3_600_000 }]]]);
-  await upgradeRing(context, backups).catch(({ message }: Error) => did.push(message));
+  await upgradeCluster(context, backups).catch(({ message }: Error) => did.push(message));
   return did;
 }
 

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { openRecords } from '../../../app/syncstorage/store/database.ts';
 import { createStorageWriter } from '../../../app/syncstorage/store/writer.ts';
-import { accountOf, BIRTH, sessionOf } from '../../storage/records.ts';
+import { accountOf, CREATED_AT, sessionOf } from '../../storage/records.ts';
 import { openEmbedded } from '../../storage/sql/temporary.ts';
 import { stoppedBoxAt } from './stopped-box.ts';
 
@@ -31,7 +31,7 @@ for (const write of JSON.parse(writes) as readonly Write[]) {
     box.addSyncUser(user, account.uid);
     put(user, 'meta', 'global', '{"syncID":"aaaaaaaaaaaa"}');
   } else {
-    const account = accountOf(user, { generation: BIRTH + write.generation });
+    const account = accountOf(user, { generation: CREATED_AT + write.generation });
     const password = await box.seal({ ...account, generation: account.generation + 1 });
     const { generation, authSalt, verifierVersion, sealedSecrets, keysChangedAt } = password;
     if (write.kind === 'delete')

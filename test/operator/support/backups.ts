@@ -1,7 +1,7 @@
 /** Runs `picl-idp backup` and `restore` in process, and provides sample Sync records. */
 
 import { backupCommand, restoreCommand } from '../../../app/operator/backup/command.ts';
-import { typed } from './picl-idp.ts';
+import { runInProcess } from './picl-idp.ts';
 import type { StoppedBox } from './stopped-box.ts';
 
 export const ANAS = { uid: 101, collection: 'bookmarks' };
@@ -20,7 +20,7 @@ export const syncIdIn = (payload: string | undefined) => JSON.parse(payload ?? '
 export async function command(...parameters: readonly string[]) {
   const umask = process.umask();
   try {
-    const ran = await typed([backupCommand(), restoreCommand()], parameters);
+    const ran = await runInProcess([backupCommand(), restoreCommand()], parameters);
     if (ran.code !== 0) throw Object.assign(new Error(ran.stderr), ran);
     return ran;
   } finally {

@@ -1,14 +1,14 @@
 /** Runs individual `picl-idp doctor` checks against test stacks. */
 
 import { type AssembledStack, readAssembly } from '../../../operator/assembly.ts';
-import type { Check, Examination, Finding } from '../../../operator/doctor/finding.ts';
+import type { Check, CheckContext, Finding } from '../../../operator/doctor/finding.ts';
 import { PROD } from '../../support/construct-stack.ts';
 import { type Build, writeAssembly } from './assembly.ts';
 
 export const ACCOUNT = '333333333333';
 export const REGION = 'us-east-1';
 
-export function examination(stacks: readonly AssembledStack[]): Examination {
+export function examination(stacks: readonly AssembledStack[]): CheckContext {
   return { environment: PROD, stacks, fix: false, resolveNs: async () => [], contact: undefined };
 }
 

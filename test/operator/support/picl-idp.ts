@@ -7,7 +7,7 @@ import type { Output } from '../../../app/operator/options.ts';
 
 const FIXTURE_REGIONS = '--import=./test/fixtures/preload-regions.ts';
 
-interface Ran {
+interface CliResult {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
@@ -21,7 +21,7 @@ export function piclIdp(
   parameters: readonly string[],
   environment: Readonly<Record<string, string>> = {},
   program = 'operator/picl-idp.ts',
-): Promise<Ran> {
+): Promise<CliResult> {
   const own = Object.entries(process.env).filter(([name]) => !name.startsWith('AWS_'));
   const nowhere = { AWS_EC2_METADATA_DISABLED: 'true', AWS_PROFILE: '' };
   return new Promise((resolve) => {
@@ -35,12 +35,12 @@ export function piclIdp(
 }
 
 /** Like `piclIdp`, but in process, which saves half a second of startup per command. Calls must not overlap. */
-export async function typed(commands: readonly Command[], parameters: readonly string[]): Promise<Ran> {
+export async function runInProcess(commands: readonly Command[], parameters: readonly string[]): Promise<CliResult> {
   const { console: terminal } = globalThis;
   const program = new Command('picl-idp');
   for (const command of commands) program.addCommand(command);
   try {
-    return await said(async (output) => {
+    return await captureCommand(async (output) => {
       globalThis.console = { ...terminal, ...output };
       await program.parseAsync(parameters, { from: 'user' }).catch((error: unknown) => {
         output.error(`picl-idp: ${explain(error)}`);
@@ -55,7 +55,7 @@ export async function typed(commands: readonly Command[], parameters: readonly s
 }
 
 /** Calls a command function and captures its exit code and output. */
-export async function said(command: (output: Output) => number | Promise<number>): Promise<Ran> {
+export async function captureCommand(command: (output: Output) => number | Promise<number>): Promise<CliResult> {
   let stdout = '';
   let stderr = '';
   const output: Output = {

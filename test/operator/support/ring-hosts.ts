@@ -1,19 +1,19 @@
 /** A stub of the interface through which operator commands manage Cassandra hosts. */
 
-import type { NodeAnswer, NodeCommandName, NodeParameters } from '../../../app/cassandra-node/commands/table.ts';
-import type { RingHosts } from '../../../app/operator/cluster/ring-hosts.ts';
+import type { NodeCommandName, NodeParameters, NodeResult } from '../../../app/cassandra-node/commands/table.ts';
+import type { ClusterHosts } from '../../../app/operator/cluster/ring-hosts.ts';
 import type { PlannedNode } from '../../../app/operator/cluster/ring-plan.ts';
 
 /** Handlers for node commands. Each returns only the fields that the test needs. */
-type Answers = {
+type Handlers = {
   readonly [Name in NodeCommandName]?: (
     node: PlannedNode,
     parameters: NodeParameters<Name>,
-  ) => Promise<Partial<NodeAnswer<Name>>>;
+  ) => Promise<Partial<NodeResult<Name>>>;
 };
 
-/** @param answers handlers by command name. Any other command throws. */
-export function hostsThatAnswer(answers: Answers, deeds: Partial<Omit<RingHosts, 'ask'>> = {}): RingHosts {
+/** @param handlers handlers by command name. Any other command throws. */
+export function stubNodeHosts(handlers: Handlers, overrides: Partial<Omit<ClusterHosts, 'ask'>> = {}): ClusterHosts {
   return {
     raise: async () => undefined,
     machine: async ({ name }) => ({ id: name, isCurrent: true }),
@@ -22,15 +22,15 @@ export function hostsThatAnswer(answers: Answers, deeds: Partial<Omit<RingHosts,
     retire: async () => undefined,
     admit: async () => 'has-rows',
     close: async () => undefined,
-    ...deeds,
+    ...overrides,
     ask: async <Name extends NodeCommandName>(
       node: PlannedNode,
       command: Name,
       parameters?: NodeParameters<Name>,
-    ): Promise<NodeAnswer<Name>> => {
-      const answer = answers[command] as ((node: PlannedNode, parameters: unknown) => Promise<unknown>) | undefined;
-      if (answer === undefined) throw new Error(`unexpected command ${command} for ${node.name}`);
-      return (await answer(node, parameters ?? {})) as NodeAnswer<Name>;
+    ): Promise<NodeResult<Name>> => {
+      const handler = handlers[command] as ((node: PlannedNode, parameters: unknown) => Promise<unknown>) | undefined;
+      if (handler === undefined) throw new Error(`unexpected command ${command} for ${node.name}`);
+      return (await handler(node, parameters ?? {})) as NodeResult<Name>;
     },
   };
 }

@@ -8,7 +8,7 @@ import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import type { CertifiedKey } from '../../../app/operator/keys/ring-certificates.ts';
 
-interface Asked {
+interface RecordedRequest {
   readonly method: string;
   readonly path: string;
   readonly headers: Readonly<Record<string, unknown>>;
@@ -16,7 +16,7 @@ interface Asked {
 
 export interface SearchDomain {
   readonly port: number;
-  readonly asked: readonly Asked[];
+  readonly asked: readonly RecordedRequest[];
   /** Stored objects by path. */
   readonly stored: Map<string, unknown>;
   close(): void;
@@ -26,9 +26,9 @@ const DAY = 'picl-idp-lines-2026.12.22';
 const OBJECTS = '/_dashboards/api/saved_objects';
 
 export async function startSearchDomain(certificate: CertifiedKey, line: object): Promise<SearchDomain> {
-  const asked: Asked[] = [];
+  const asked: RecordedRequest[] = [];
   const stored = new Map<string, unknown>([['/_alias/picl-idp-lines', { [DAY]: {} }]]);
-  const answerTo = (method: string, path: string, body: unknown): unknown => {
+  const respond = (method: string, path: string, body: unknown): unknown => {
     if (path.endsWith('/_search')) return { hits: { total: { value: 1 }, hits: [{ _id: '1', _source: line }] } };
     if (method === 'GET') return stored.get(path);
     if (path === `${OBJECTS}/_bulk_create`) {
@@ -42,9 +42,9 @@ export async function startSearchDomain(certificate: CertifiedKey, line: object)
       const { method = '', url = '', headers } = request;
       asked.push({ method, path: url, headers });
       const body = method === 'GET' ? undefined : await json(request);
-      const answer = answerTo(method, url.split('?')[0] ?? '', body);
-      response.writeHead(answer === undefined ? 404 : 200, { 'content-type': 'application/json' });
-      response.end(JSON.stringify(answer ?? { error: 'not found' }));
+      const result = respond(method, url.split('?')[0] ?? '', body);
+      response.writeHead(result === undefined ? 404 : 200, { 'content-type': 'application/json' });
+      response.end(JSON.stringify(result ?? { error: 'not found' }));
     },
   );
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));

@@ -10,7 +10,7 @@ import { createHttpServer } from '../../../app/platform/http-server.ts';
 import { runService } from '../../../app/platform/lifecycle.ts';
 import { startProcessCluster } from '../../../app/platform/process-cluster.ts';
 
-const ANSWER_MS = 2;
+const RESPONSE_DELAY_MS = 2;
 const broken = process.argv[2] ?? '';
 /** A NUL in an environment variable makes fork throw synchronously, as it does when the system is out of memory. */
 const environment = {
@@ -27,7 +27,7 @@ await runService({
       if (existsSync(broken)) throw new Error('this release is broken');
       const app = createHttpServer({ bodyBytesMax: 1000, drainMs: 2000 });
       app.get('/', async () => {
-        await wait(ANSWER_MS);
+        await wait(RESPONSE_DELAY_MS);
         return { pid: process.pid };
       });
       await app.listen({ host: '127.0.0.1', port: 0 });

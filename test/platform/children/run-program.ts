@@ -17,10 +17,10 @@ export interface Program {
   readonly pid: number;
   readonly log: readonly LogLine[];
   /** Waits until the message has been logged `times` times. */
-  said(message: string, times?: number): Promise<void>;
+  waitForLog(message: string, times?: number): Promise<void>;
   signal(signal: NodeJS.Signals): void;
   /** Waits for the process to exit. */
-  ended(): Promise<{ readonly code: number | null; readonly complaints: string }>;
+  waitForExit(): Promise<{ readonly code: number | null; readonly complaints: string }>;
 }
 
 export function runProgram(name: string, parameter: string): Program {
@@ -43,9 +43,9 @@ export function runProgram(name: string, parameter: string): Program {
   return {
     pid: child.pid ?? 0,
     log,
-    said: (message, times = 1) =>
+    waitForLog: (message, times = 1) =>
       until(`${name} to log "${message}"`, () => log.filter(({ msg }) => msg === message).length >= times),
     signal: (signal) => child.kill(signal),
-    ended: async () => ({ code: await closed, complaints }),
+    waitForExit: async () => ({ code: await closed, complaints }),
   };
 }

@@ -8,16 +8,16 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, test } from '@jest/globals';
 import { namespacesOf } from '../../../tools/prove/ring/network.ts';
-import type { RingDescription } from '../../../tools/prove/ring/plan.ts';
+import type { TestClusterDescription } from '../../../tools/prove/ring/plan.ts';
 import { identityOf, isAlive, type ProcessIdentity } from '../../../tools/prove/ring/process-identity.ts';
 import { runFiles } from '../../../tools/prove/ring/run-files.ts';
 import { supervisorClient } from '../../../tools/prove/ring/supervisor-client.ts';
-import { startRing } from '../../../tools/prove/ring/use-ring.ts';
+import { startTestCluster } from '../../../tools/prove/ring/use-ring.ts';
 import { describeRing } from '../../support/ring/describe-ring.ts';
 
 /** Generous, for a host that is running other tests. */
-const SLOW_MS_MAX = 120_000;
-const GONE_MS_MAX = 90_000;
+const TEST_TIMEOUT_MS = 120_000;
+const CLEANUP_TIMEOUT_MS = 90_000;
 
 interface Owned {
   readonly owner: number;
@@ -41,7 +41,7 @@ function kill(pid: number): void {
   }
 }
 
-async function takeRing(): Promise<Owned> {
+async function spawnOwner(): Promise<Owned> {
   const program = join(process.cwd(), 'test/prove/ring/children/ring-owner.ts');
   const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', program], {
     stdio: ['ignore', 'pipe', 'inherit'],
@@ -52,7 +52,7 @@ async function takeRing(): Promise<Owned> {
   const status = await supervisorClient(files.socket).status();
   const supervisor = Number(readFileSync(files.pid, 'utf8'));
   killing.push(supervisor);
-  const { slot }: RingDescription = JSON.parse(readFileSync(files.ring, 'utf8'));
+  const { slot }: TestClusterDescription = JSON.parse(readFileSync(files.ring, 'utf8'));
   const nodes = status?.nodes.flatMap(({ pid }) => pid ?? []) ?? [];
   return {
     owner: child.pid ?? 0,
@@ -64,14 +64,14 @@ async function takeRing(): Promise<Owned> {
 }
 
 async function until(holds: () => boolean): Promise<void> {
-  const deadline = Date.now() + GONE_MS_MAX;
+  const deadline = Date.now() + CLEANUP_TIMEOUT_MS;
   while (!holds()) {
-    if (Date.now() > deadline) throw new Error(`condition not met within ${GONE_MS_MAX} ms`);
+    if (Date.now() > deadline) throw new Error(`condition not met within ${CLEANUP_TIMEOUT_MS} ms`);
     await sleep(50);
   }
 }
 
-function leftOf({ processes, runFolder, slot }: Owned) {
+function leftoversOf({ processes, runFolder, slot }: Owned) {
   return {
     processes: processes.filter(isAlive).length,
     namespaces: namespacesOf(slot).length,
@@ -83,23 +83,23 @@ describeRing('a test cluster', () => {
   test(
     'removes its nodes, network and directory when its owner is killed',
     async () => {
-      const owned = await takeRing();
-      expect(leftOf(owned)).toEqual({ processes: 3, namespaces: 5, folder: true });
+      const owned = await spawnOwner();
+      expect(leftoversOf(owned)).toEqual({ processes: 3, namespaces: 5, folder: true });
       kill(owned.owner);
-      await until(() => !leftOf(owned).folder && leftOf(owned).processes === 0);
-      expect(leftOf(owned)).toEqual({ processes: 0, namespaces: 0, folder: false });
+      await until(() => !leftoversOf(owned).folder && leftoversOf(owned).processes === 0);
+      expect(leftoversOf(owned)).toEqual({ processes: 0, namespaces: 0, folder: false });
     },
-    SLOW_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
     'loses its nodes when its supervisor is killed, and the next cluster cleans up the rest',
     async () => {
-      const owned = await takeRing();
+      const owned = await spawnOwner();
       kill(owned.supervisor);
-      await until(() => leftOf(owned).processes === 0);
-      expect(leftOf(owned)).toEqual({ processes: 0, namespaces: 5, folder: true });
-      const next = await startRing({ nodesPerRegion: 1, begins: 'bare' });
+      await until(() => leftoversOf(owned).processes === 0);
+      expect(leftoversOf(owned)).toEqual({ processes: 0, namespaces: 5, folder: true });
+      const next = await startTestCluster({ nodesPerRegion: 1, begins: 'bare' });
       try {
         expect(existsSync(owned.runFolder)).toBe(false);
         const nodes = (await next.status()).nodes.map(({ state }) => state);
@@ -108,8 +108,8 @@ describeRing('a test cluster', () => {
       } finally {
         await next.end();
       }
-      expect(leftOf(owned)).toEqual({ processes: 0, namespaces: 0, folder: false });
+      expect(leftoversOf(owned)).toEqual({ processes: 0, namespaces: 0, folder: false });
     },
-    SLOW_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 });

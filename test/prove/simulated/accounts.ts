@@ -4,20 +4,20 @@ import type { SealedAccountRecord } from '../../../app/storage/records.ts';
 import type { TestbedStore } from '../../../tools/prove/workload/testbed.ts';
 import type { Claim, View, Wire } from './wire.ts';
 
-type AccountSteps = Pick<
+type AccountOperations = Pick<
   TestbedStore,
   'sealedAccountByEmail' | 'sealedAccountByUid' | 'createAccount' | 'markVerified' | 'setPassword' | 'deleteAccount'
 >;
 
 export interface SimulatedAccounts {
-  stepsIn(view: View): AccountSteps;
+  stepsIn(view: View): AccountOperations;
   /** Returns a token's account from the region's view, or from the global state if the view is stale. */
   accountOf(view: View, token: { uid: string; generation: number }): SealedAccountRecord | undefined;
 }
 
 export function simulateAccounts(wire: Wire): SimulatedAccounts {
   const { has, random, step } = wire;
-  const world = new Map<string, Claim>();
+  const globalClaims = new Map<string, Claim>();
   const directory = new Map<string, string>();
 
   const show = (email: string, claim: Claim) => (view: View) => {
@@ -32,12 +32,12 @@ export function simulateAccounts(wire: Wire): SimulatedAccounts {
    */
   const decide: Decide = (view, email, change) =>
     wire.write(() => {
-      const seen = has('claims-decided-per-region') ? view.claims.get(email) : world.get(email);
+      const seen = has('claims-decided-per-region') ? view.claims.get(email) : globalClaims.get(email);
       const { result, account } = change(seen?.account);
       if (account === undefined || wire.forgets('claims-forgotten')) return result;
       if (account !== null && !wire.forgets('claim-without-directory')) directory.set(account.uid, email);
-      const claim = { version: (world.get(email)?.version ?? 0) + 1, account: account ?? undefined };
-      world.set(email, claim);
+      const claim = { version: (globalClaims.get(email)?.version ?? 0) + 1, account: account ?? undefined };
+      globalClaims.set(email, claim);
       wire.spread(view, show(email, claim));
       return result;
     });
@@ -45,7 +45,7 @@ export function simulateAccounts(wire: Wire): SimulatedAccounts {
     const old = has('reads-go-back') && random.fraction() < 0.1 ? view.claimsBefore.get(email) : undefined;
     return (old ?? view.claims.get(email))?.account;
   };
-  const known = (email: string) => (has('refusals-unconfirmed') ? undefined : world.get(email)?.account);
+  const known = (email: string) => (has('refusals-unconfirmed') ? undefined : globalClaims.get(email)?.account);
 
   return {
     stepsIn: (view) => ({
@@ -58,7 +58,7 @@ export function simulateAccounts(wire: Wire): SimulatedAccounts {
         const email = directory.get(uid) ?? '';
         return [seenIn(view, email), known(email)].find((account) => account?.uid === uid);
       },
-      ...conditionalSteps(view, { wire, decide }),
+      ...conditionalOperations(view, { wire, decide }),
     }),
     accountOf: (view, { uid, generation }) => {
       const email = directory.get(uid) ?? '';
@@ -76,10 +76,10 @@ type Decide = <Result>(
   change: (holder: SealedAccountRecord | undefined) => { result: Result; account?: SealedAccountRecord | null },
 ) => Promise<Result>;
 
-function conditionalSteps(
+function conditionalOperations(
   view: View,
   { wire: { has, random }, decide }: { wire: Wire; decide: Decide },
-): Omit<AccountSteps, 'sealedAccountByEmail' | 'sealedAccountByUid'> {
+): Omit<AccountOperations, 'sealedAccountByEmail' | 'sealedAccountByUid'> {
   return {
     createAccount: (account, { replacesUid }) =>
       decide(view, account.normalizedEmail, (holder) => {

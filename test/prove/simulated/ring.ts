@@ -5,7 +5,7 @@ import { simulateAccounts } from './accounts.ts';
 import { simulateTokens } from './tokens.ts';
 import { createWire, type WireOptions } from './wire.ts';
 
-export function simulateRing(options: WireOptions): readonly TestbedRegion[] {
+export function simulateRegions(options: WireOptions): readonly TestbedRegion[] {
   const wire = createWire(options);
   const accounts = simulateAccounts(wire);
   const tokensIn = simulateTokens(wire, accounts);

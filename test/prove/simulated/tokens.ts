@@ -5,7 +5,7 @@ import type { TestbedStore } from '../../../tools/prove/workload/testbed.ts';
 import type { SimulatedAccounts } from './accounts.ts';
 import type { View, Wire } from './wire.ts';
 
-type TokenSteps = Pick<
+type TokenOperations = Pick<
   TestbedStore,
   | 'createSession'
   | 'killSession'
@@ -15,9 +15,9 @@ type TokenSteps = Pick<
   | 'oneTimeTokenWithAccount'
 >;
 
-export function simulateTokens(wire: Wire, accounts: SimulatedAccounts): (view: View) => TokenSteps {
+export function simulateTokens(wire: Wire, accounts: SimulatedAccounts): (view: View) => TokenOperations {
   const { has, step } = wire;
-  const die = (view: View, storedId: string, deadAt: number) => {
+  const revoke = (view: View, storedId: string, deadAt: number) => {
     const show = ({ deaths }: View) => {
       if (!deaths.has(storedId)) deaths.set(storedId, deadAt);
     };
@@ -29,8 +29,8 @@ export function simulateTokens(wire: Wire, accounts: SimulatedAccounts): (view: 
     storedId: string,
     rowsOf: (view: View) => ReadonlyMap<string, Row>,
   ): Row | undefined => {
-    const asked = has('refusals-unconfirmed') || rowsOf(view).has(storedId) ? [view] : wire.views;
-    const row = asked.map((one) => rowsOf(one).get(storedId)).find((one) => one !== undefined);
+    const views = has('refusals-unconfirmed') || rowsOf(view).has(storedId) ? [view] : wire.views;
+    const row = views.map((one) => rowsOf(one).get(storedId)).find((one) => one !== undefined);
     return row && { ...row, deadAt: row.deadAt ?? view.deaths.get(storedId) ?? null };
   };
   const withAccount = <Row extends { uid: string; generation: number }>(view: View, token: Row | undefined) =>
@@ -43,7 +43,7 @@ export function simulateTokens(wire: Wire, accounts: SimulatedAccounts): (view: 
         if (wire.forgets('sessions-forgotten')) return;
         wire.spread(view, ({ sessions }) => sessions.set(session.storedId, session));
       }),
-    killSession: (storedId, { deadAt }) => wire.write(() => die(view, storedId, deadAt)),
+    killSession: (storedId, { deadAt }) => wire.write(() => revoke(view, storedId, deadAt)),
     sessionWithAccount: async (storedId) => {
       await step();
       return withAccount(
@@ -64,7 +64,7 @@ export function simulateTokens(wire: Wire, accounts: SimulatedAccounts): (view: 
       return wire.write(() => {
         const token = has('token-taken-twice') ? seen : find(view, storedId, tokensOf);
         if (token === undefined || token.deadAt !== null) return false;
-        die(view, storedId, deadAt);
+        revoke(view, storedId, deadAt);
         return true;
       });
     },

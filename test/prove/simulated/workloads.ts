@@ -3,9 +3,9 @@
 import type { History } from '../../../tools/prove/history/history.ts';
 import { raceForClaims } from '../../../tools/prove/workload/claims.ts';
 import { readFinalState } from '../../../tools/prove/workload/final-state.ts';
-import { runLives } from '../../../tools/prove/workload/lives.ts';
+import { runMixedWorkload } from '../../../tools/prove/workload/lives.ts';
 import { createRandom } from '../../../tools/prove/workload/random.ts';
-import { simulateRing } from './ring.ts';
+import { simulateRegions } from './ring.ts';
 import { createVirtualClock } from './virtual-clock.ts';
 import { type Fault, SIMULATED_LAG_MS_MAX } from './wire.ts';
 
@@ -17,15 +17,19 @@ const ACCOUNTS_AT_ONCE = 3;
 const SETTLE_MS = 1000;
 
 /** Runs the race and mixed workloads, and reads the final state after replication. */
-export function runOnSimulatedRing({ seed, fault }: { seed: number; fault?: Fault }): Promise<History> {
+export function runOnSimulatedStore({ seed, fault }: { seed: number; fault?: Fault }): Promise<History> {
   const clock = createVirtualClock();
   const random = createRandom(seed);
-  const testbed = { regions: simulateRing({ regions: REGIONS, clock, random, fault }), clock, random };
+  const testbed = { regions: simulateRegions({ regions: REGIONS, clock, random, fault }), clock, random };
   const run = async (): Promise<History> => {
-    const over = clock.now() + LIVES_MS;
+    const deadline = clock.now() + LIVES_MS;
     const [races, lives] = await Promise.all([
       raceForClaims(testbed, { atOnce: 8, name: 'race', goesOn: (creates) => creates < CREATES }),
-      runLives(testbed, { accountsAtOnce: ACCOUNTS_AT_ONCE, name: 'life', goesOn: () => clock.now() < over }),
+      runMixedWorkload(testbed, {
+        accountsAtOnce: ACCOUNTS_AT_ONCE,
+        name: 'life',
+        goesOn: () => clock.now() < deadline,
+      }),
     ]);
     await clock.pause(SETTLE_MS);
     const operations = [...races.operations, ...lives];

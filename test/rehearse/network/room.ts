@@ -14,14 +14,14 @@ import { INTERNET, type Link, publicAddressOf } from '../../../tools/rehearse/wo
 import { readTopology } from '../../../tools/topology/model.ts';
 import { createResourceRegistry } from '../../../tools/trial/resource-registry.ts';
 import { readRegistry } from './registry-file.ts';
-import { standIns } from './stand-ins.ts';
+import { stubHosts } from './stand-ins.ts';
 
-const ROOM = '';
+const SANDBOX_NAMESPACE = '';
 const SILENT_MS = 2500;
 
 const registry = readRegistry('/run/rehearsal/registry.json');
 const topology = readTopology([...new Set(registry.resources.map(({ stack }) => stack))]);
-const hosts = standIns(registry, topology);
+const hosts = stubHosts(registry, topology);
 const results: Record<string, unknown> = {};
 
 // Stacks are added one at a time, and one region is deleted at the end.
@@ -50,7 +50,7 @@ const begun = performance.now();
 await Promise.all(hosts.map(({ name, links }) => network.addHost(name, links)));
 results['secondsToAddAll'] = (performance.now() - begun) / 1000;
 const ports = [...new Set([...topology.flows.flatMap(({ fromPort, toPort }) => [fromPort, toPort]), 53])];
-await listen([ROOM, ...hosts.map(({ name }) => name)]);
+await listen([SANDBOX_NAMESPACE, ...hosts.map(({ name }) => name)]);
 
 const webheads = host('us-east-1-services.WebheadMachines');
 const balancer = host('us-east-1-services.WebheadBalancer');
@@ -70,23 +70,23 @@ results['seenAs'] = {
   byTheInternet: await seenAs(webheads, INTERNET.client, 443),
   byTheOwnRegionsBalancer: await seenAs(webheads, publicAddressOf(balancer.links[0].address), 443),
   byMetadata: await seenAs(keysigners, '169.254.169.254', 80),
-  byNames: [await seenAs(keysigners, '10.40.0.2', 53), await askByUdp(keysigners, keysigners.links[0].address)],
+  byNames: [await seenAs(keysigners, '10.40.0.2', 53), await probeDnsByUdp(keysigners, keysigners.links[0].address)],
   withoutAWayOut: await seenAs(keysigners, INTERNET.client, 443),
-  fromTheInternetAtAPrivateAddress: await seenAs({ name: ROOM }, balancer.links[0].address, 443),
+  fromTheInternetAtAPrivateAddress: await seenAs({ name: SANDBOX_NAMESPACE }, balancer.links[0].address, 443),
 };
 
 // Spoof a neighbor's address. Security groups allow it, so only the per-interface source check can drop the packet.
 ip(`-netns ${ring1.name} addr add ${ring2.links[0].address}/32 dev lo`);
-results['spoofed'] = await askByUdp(ring1, ring2.links[0].address);
+results['spoofed'] = await probeDnsByUdp(ring1, ring2.links[0].address);
 ip(`-netns ${ring1.name} addr del ${ring2.links[0].address}/32 dev lo`);
 
-const talk = await call(ring1.name, ring4.links[0].address, 7000);
+const connection = await call(ring1.name, ring4.links[0].address, 7000);
 await network.delay(100);
-await talk.say('so that the delay is there');
-results['roundTripMs'] = Math.min(...(await inTurn([1, 2, 3], (word) => talk.say(String(word)))));
+await connection.say('so that the delay is there');
+results['roundTripMs'] = Math.min(...(await mapSequentially([1, 2, 3], (word) => connection.say(String(word)))));
 await network.delay(0);
 await network.cut();
-const late = talk.say('during the cut');
+const late = connection.say('during the cut');
 results['cut'] = {
   open: await Promise.race([late.then(() => 'heard'), sleep(SILENT_MS, 'silent')]),
   next: await seenAs(ring1, ring4.links[0].address, 7000),
@@ -98,13 +98,16 @@ results['healed'] = { open: (await late) > 0, next: await seenAs(ring1, ring4.li
 await network.lose('us-east-1a');
 const [lost, left] = balancer.links.map(({ address }) => publicAddressOf(address));
 results['lostZone'] = {
-  balancer: [await seenAs({ name: ROOM }, lost ?? '', 443), await seenAs({ name: ROOM }, left ?? '', 443)],
+  balancer: [
+    await seenAs({ name: SANDBOX_NAMESPACE }, lost ?? '', 443),
+    await seenAs({ name: SANDBOX_NAMESPACE }, left ?? '', 443),
+  ],
   fromBalancer: await seenAs(balancer, webheads.links[1]?.address ?? '', 8443),
   names: await seenAs(webheads, '10.40.0.2', 53),
   wayOutOfOtherZones: await seenAs(webheads, INTERNET.client, 443),
 };
 await network.bringBack('us-east-1a');
-results['zoneIsBack'] = await seenAs({ name: ROOM }, lost ?? '', 443);
+results['zoneIsBack'] = await seenAs({ name: SANDBOX_NAMESPACE }, lost ?? '', 443);
 
 await network.lose('us-west-2');
 const inLostRegion = await seenAs(ring1, ring4.links[0].address, 7000);
@@ -159,7 +162,7 @@ async function seenAs({ name: from }: { readonly name: string }, address: string
 }
 
 async function call(from: string, address: string, port: number, source = '') {
-  const enter = from === ROOM ? [] : ['nsenter', `--net=/run/netns/${from}`];
+  const enter = from === SANDBOX_NAMESPACE ? [] : ['nsenter', `--net=/run/netns/${from}`];
   const [command = '', ...parameters] = [
     ...enter,
     'python3',
@@ -176,16 +179,16 @@ async function call(from: string, address: string, port: number, source = '') {
     end: () => child.stdin.end(),
     /** @returns the round-trip time in milliseconds. */
     say: async (line: string): Promise<number> => {
-      const said = performance.now();
+      const sentAt = performance.now();
       child.stdin.write(`${line}\n`);
       await lines.next();
-      return performance.now() - said;
+      return performance.now() - sentAt;
     },
   };
 }
 
 /** Returns the source address that the DNS server sees. */
-async function askByUdp({ name: from }: { readonly name: string }, source: string): Promise<string> {
+async function probeDnsByUdp({ name: from }: { readonly name: string }, source: string): Promise<string> {
   const server = createSocket('udp4').bind(53, INTERNET.names);
   await once(server, 'listening');
   const heard = once(server, 'message').then(([, { address }]) => address as string);
@@ -200,7 +203,10 @@ function ip(parameters: string): void {
   execFileSync('ip', parameters.split(' '), { stdio: 'inherit' });
 }
 
-async function inTurn<Item, Result>(all: readonly Item[], act: (item: Item) => Promise<Result>): Promise<Result[]> {
+async function mapSequentially<Item, Result>(
+  all: readonly Item[],
+  act: (item: Item) => Promise<Result>,
+): Promise<Result[]> {
   const done: Result[] = [];
   for (const one of all) done.push(await act(one));
   return done;

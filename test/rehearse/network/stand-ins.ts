@@ -6,15 +6,15 @@
 import { addressAt } from '../../../tools/rehearse/network/aws-addresses.ts';
 import type { Host } from '../../../tools/rehearse/network/flows.ts';
 import type { Topology } from '../../../tools/topology/model.ts';
-import { reachOf } from '../../../tools/topology/network.ts';
+import { internetAccessOf } from '../../../tools/topology/network.ts';
 import type { ResourceRegistry } from '../../../tools/trial/resource-registry.ts';
 
 /** AWS reserves the first four addresses of a subnet. */
 const FIRST_ADDRESS = 4;
 
-export function standIns(registry: ResourceRegistry, { groups }: Topology): readonly Host[] {
-  const idOf = (place: { readonly stack: { readonly name: string }; readonly id: string }) =>
-    registry.byLogicalId(place.stack.name, place.id)?.physicalId ?? '';
+export function stubHosts(registry: ResourceRegistry, { groups }: Topology): readonly Host[] {
+  const idOf = (offset: { readonly stack: { readonly name: string }; readonly id: string }) =>
+    registry.byLogicalId(offset.stack.name, offset.id)?.physicalId ?? '';
   const bearers = new Map(
     groups.flatMap(({ bearers: own }) => own.map((one) => [`${one.stack.name}.${one.id}`, one] as const)),
   );
@@ -24,9 +24,9 @@ export function standIns(registry: ResourceRegistry, { groups }: Topology): read
     .map(([name, bearer]) => ({
       name,
       links: bearer.subnets.map((subnet) => {
-        const place = taken.get(subnet.cidr) ?? FIRST_ADDRESS;
-        taken.set(subnet.cidr, place + 1);
-        const address = addressAt(subnet.cidr, place);
+        const offset = taken.get(subnet.cidr) ?? FIRST_ADDRESS;
+        taken.set(subnet.cidr, offset + 1);
+        const address = addressAt(subnet.cidr, offset);
         return {
           region: subnet.stack.region,
           subnetId: idOf(subnet),
@@ -39,7 +39,7 @@ export function standIns(registry: ResourceRegistry, { groups }: Topology): read
           securityGroupIds: groups
             .filter(({ bearers: own }) => own.some((one) => one.id === bearer.id && one.stack === bearer.stack))
             .map(idOf),
-          isPublic: reachOf(subnet) === 'internet',
+          isPublic: internetAccessOf(subnet) === 'internet',
         };
       }),
     }));

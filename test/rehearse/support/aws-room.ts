@@ -9,11 +9,11 @@ import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { startMoto } from '../../../tools/moto/moto.ts';
-import { createAuthority } from '../../../tools/rehearse/authority.ts';
+import { createRehearsalCa } from '../../../tools/rehearse/authority.ts';
 import { openAws } from '../../../tools/rehearse/aws/aws.ts';
 import { INTERNET } from '../../../tools/rehearse/world.ts';
 import { ACCOUNT, LINK, MACHINE, NETWORK, REGION, ROLE, registryWith } from './aws-world.ts';
-import { run, runIn } from './run-in.ts';
+import { run, runInNamespace } from './run-in.ts';
 
 const ADDRESS = '10.40.8.4';
 const GATEWAY = '10.40.8.1';
@@ -67,7 +67,7 @@ spawn('ip', [
 ]);
 
 const moto = await startMoto({ accountId: ACCOUNT });
-const authority = await createAuthority();
+const authority = await createRehearsalCa();
 writeFileSync('/run/authority.pem', authority.certificate);
 const secret = { Name: SECRET, SecretString: 'a secret' };
 await moto.call({ service: 'secretsmanager', region: REGION, operation: 'CreateSecret', parameters: secret });
@@ -75,7 +75,7 @@ const machine = { ...MACHINE, links: [{ ...LINK, address: ADDRESS }] };
 const aws = await openAws(
   { account: ACCOUNT, moto, authority, registry: registryWith({ ...NETWORK, ...ROLE }) },
   {
-    machines: { running: [machine], run: (_, command) => runIn(machine.name, command) },
+    machines: { running: [machine], run: (_, command) => runInNamespace(machine.name, command) },
     balancers: { health: () => [] },
     deployment: {
       ...{ stacks: [], delete: async () => undefined },
@@ -86,7 +86,7 @@ const aws = await openAws(
 
 writeFileSync('/run/program.mjs', PROGRAM);
 const program = `env -i NODE_EXTRA_CA_CERTS=/run/authority.pem ${process.execPath} --input-type=module < /run/program.mjs`;
-const service = await runIn(machine.name, program);
+const service = await runInNamespace(machine.name, program);
 const calls = aws.calls.map(({ operation, caller, status }) => `${caller} ${operation} ${status}`);
 
 const [awsCommand = ''] = process.argv.slice(2);
@@ -99,8 +99,8 @@ const operator = {
 const session = `aws ssm start-session --target ${machine.instanceId}`;
 const shell = await run('sh', ['-c', `echo 'ip -4 -o addr show ens5; echo $$' | ${session}`], operator);
 
-const far = createServer((_, answer) => answer.end('beyond the machine'));
-await once(far.listen(9042, GATEWAY), 'listening');
+const remoteServer = createServer((_, response) => response.end('beyond the machine'));
+await once(remoteServer.listen(9042, GATEWAY), 'listening');
 
 /** Fetches a page through a forwarded port. */
 async function readThrough(document: string, parameters: string, port: number): Promise<string> {
@@ -111,8 +111,8 @@ async function readThrough(document: string, parameters: string, port: number): 
   });
   try {
     for (let poll = 0; poll < POLLS_MAX; poll += 1) {
-      const answer = await fetch(`http://127.0.0.1:${port}`).catch(() => undefined);
-      if (answer !== undefined) return await answer.text();
+      const response = await fetch(`http://127.0.0.1:${port}`).catch(() => undefined);
+      if (response !== undefined) return await response.text();
       await sleep(POLL_MS);
     }
     return 'nothing';

@@ -3,13 +3,13 @@
  * calls from.
  */
 
-import { items, members, type Properties } from '../../../operator/assembly.ts';
+import { asArray, asObject, type Properties } from '../../../operator/assembly.ts';
 import { addressAt } from '../../../tools/rehearse/network/aws-addresses.ts';
 import { readUserData } from '../../../tools/topology/user-data.ts';
 import type { ResourceRegistry } from '../../../tools/trial/resource-registry.ts';
 
 /** An instance's network interface in one subnet. */
-export interface Place {
+export interface SourceInterface {
   readonly region: string;
   readonly subnetId: string;
   readonly address: string;
@@ -21,9 +21,9 @@ export interface Caller {
   readonly name: string;
   readonly region: string;
   /** One per subnet in which the instance can launch. */
-  readonly places: readonly Place[];
+  readonly places: readonly SourceInterface[];
   /** The persistent network interface, if any. */
-  readonly own: Place | undefined;
+  readonly own: SourceInterface | undefined;
   /** Undefined if the image's release has no program for this instance. */
   readonly role: string | undefined;
   /** The merged settings of all its environment files. */
@@ -31,16 +31,16 @@ export interface Caller {
   readonly targetGroupArns: readonly string[];
 }
 
-export interface Called {
+export interface CalledEndpoint {
   readonly setting: string;
   readonly host: string;
   readonly port: number;
 }
 
 /** The offset of the first usable address in a subnet. */
-const FIRST_PLACE = 4;
+const FIRST_USABLE_OFFSET = 4;
 /** Settings that hold an instance's own address or an advertised URL. The instance does not connect to them. */
-const TOLD = [
+const ADVERTISED_ONLY = [
   /_PUBLIC_URL$/,
   /_CONTENT_URL$/,
   /_MAIL_SYNC_URL$/,
@@ -64,43 +64,43 @@ const HTTPS_PORT = 443;
 export function readCallers(registry: ResourceRegistry): readonly Caller[] {
   return registry.ofType('AWS::AutoScaling::AutoScalingGroup').map(({ stack, id, declared }) => {
     const { region } = stack;
-    const launchId = String(members(declared['LaunchTemplate'])['LaunchTemplateId']);
-    const launch = members(registry.byPhysicalId(launchId, region)?.declared['LaunchTemplateData']);
-    const [first] = items(launch['NetworkInterfaces']).map(members);
-    const groupIds = items(launch['SecurityGroupIds'] ?? first?.['Groups']).map(String);
+    const launchId = String(asObject(declared['LaunchTemplate'])['LaunchTemplateId']);
+    const launch = asObject(registry.byPhysicalId(launchId, region)?.declared['LaunchTemplateData']);
+    const [first] = asArray(launch['NetworkInterfaces']).map(asObject);
+    const groupIds = asArray(launch['SecurityGroupIds'] ?? first?.['Groups']).map(String);
     const { files, role } = readUserData(Buffer.from(String(launch['UserData']), 'base64').toString());
     const settings = Object.assign({}, ...Object.values(files)) as Record<string, string>;
     return {
       name: `${stack.name}/${id}`,
       region,
-      places: items(declared['VPCZoneIdentifier']).map((subnetId) => {
+      places: asArray(declared['VPCZoneIdentifier']).map((subnetId) => {
         const range = registry.byPhysicalId(String(subnetId), region)?.declared['CidrBlock'];
-        return { region, subnetId: String(subnetId), address: addressAt(String(range), FIRST_PLACE), groupIds };
+        return { region, subnetId: String(subnetId), address: addressAt(String(range), FIRST_USABLE_OFFSET), groupIds };
       }),
       own: readInterfaces(registry).find(
         (one) => one.region === region && one.address === settings['RING_NODE_ADDRESS'],
       ),
       role,
       settings,
-      targetGroupArns: items(declared['TargetGroupARNs']).map(String),
+      targetGroupArns: asArray(declared['TargetGroupARNs']).map(String),
     };
   });
 }
 
 /** Returns the standalone network interfaces, which outlive instances. */
-function readInterfaces(registry: ResourceRegistry): readonly Place[] {
+function readInterfaces(registry: ResourceRegistry): readonly SourceInterface[] {
   return registry.ofType('AWS::EC2::NetworkInterface').map(({ stack, declared }) => ({
     region: stack.region,
     subnetId: String(declared['SubnetId']),
     address: String(declared['PrivateIpAddress']),
-    groupIds: items(declared['GroupSet']).map(String),
+    groupIds: asArray(declared['GroupSet']).map(String),
   }));
 }
 
 /** Returns the remote endpoints that an instance's settings make it call. Loopback addresses are excluded. */
-export function placesCalled({ settings, region }: Pick<Caller, 'settings' | 'region'>): readonly Called[] {
+export function endpointsCalled({ settings, region }: Pick<Caller, 'settings' | 'region'>): readonly CalledEndpoint[] {
   return Object.entries(settings)
-    .filter(([setting]) => !TOLD.some((pattern) => pattern.test(setting)))
+    .filter(([setting]) => !ADVERTISED_ONLY.some((pattern) => pattern.test(setting)))
     .flatMap(([setting, value]) =>
       hostsIn(setting, { value, settings, region }).map((place) => ({ setting, ...place })),
     )
@@ -110,12 +110,14 @@ export function placesCalled({ settings, region }: Pick<Caller, 'settings' | 're
 function hostsIn(
   setting: string,
   { value, settings, region }: { value: string; settings: Properties; region: string },
-): readonly Omit<Called, 'setting'>[] {
-  const ofAws = (service: string, where = region) => [{ host: `${service}.${where}.amazonaws.com`, port: HTTPS_PORT }];
+): readonly Omit<CalledEndpoint, 'setting'>[] {
+  const awsEndpoint = (service: string, where = region) => [
+    { host: `${service}.${where}.amazonaws.com`, port: HTTPS_PORT },
+  ];
   const [, service = '', where] = /^arn:aws:([a-z-]+):([a-z0-9-]+):/.exec(value) ?? [];
-  if (service !== '') return ofAws(service, where);
-  if (value.startsWith('secretsmanager:')) return ofAws('secretsmanager');
-  if (setting.endsWith('_SES_REGION') || value === 'ses') return ofAws('email', value === 'ses' ? region : value);
+  if (service !== '') return awsEndpoint(service, where);
+  if (value.startsWith('secretsmanager:')) return awsEndpoint('secretsmanager');
+  if (setting.endsWith('_SES_REGION') || value === 'ses') return awsEndpoint('email', value === 'ses' ? region : value);
   const portSetting = PORTS[setting];
   return value.split(',').flatMap((one) => {
     if (portSetting !== undefined) return { host: one, port: Number(settings[portSetting]) };

@@ -6,12 +6,12 @@
 import { execFile } from 'node:child_process';
 import { stacksOf } from '../../../operator/assembly.ts';
 import { startMoto } from '../../../tools/moto/moto.ts';
-import { createAuthority } from '../../../tools/rehearse/authority.ts';
+import { createRehearsalCa } from '../../../tools/rehearse/authority.ts';
 import { openAws } from '../../../tools/rehearse/aws/aws.ts';
-import { openNames } from '../../../tools/rehearse/names/names.ts';
+import { startDns } from '../../../tools/rehearse/names/names.ts';
 import { openNetwork } from '../../../tools/rehearse/network/network.ts';
-import { openOperatorPlace } from '../../../tools/rehearse/operator-place.ts';
-import { settleRoom } from '../../../tools/rehearse/room.ts';
+import { openOperatorWorkstation } from '../../../tools/rehearse/operator-place.ts';
+import { configureSandbox } from '../../../tools/rehearse/room.ts';
 import { createStacks } from '../../../tools/rehearse/stacks.ts';
 import { createDeployment } from '../../../tools/trial/deploy.ts';
 import { prepareAccount } from '../../../tools/trial/try-deploy.ts';
@@ -20,7 +20,7 @@ import { sharedStacks } from '../../topology/support/assembly.ts';
 
 const LOADTEST = fixtureEnvironment('loadtest');
 /** The command polls its stacks every five seconds, so it takes about a minute. */
-const DESTROY_MS_MAX = 600_000;
+const DESTROY_TIMEOUT_MS = 600_000;
 const NO_MACHINES = { running: [], run: () => Promise.reject(new RangeError('this test runs no instances')) };
 const NO_HEALTH = { health: () => [] };
 
@@ -30,18 +30,18 @@ await prepareAccount(moto, wanted, [LOADTEST.publicZone]);
 const deployment = createDeployment(moto);
 const stacks = createStacks(deployment, async () => undefined);
 await stacks.deploy(wanted, () => undefined);
-const authority = await createAuthority();
+const authority = await createRehearsalCa();
 const world = { account: LOADTEST.account, moto, registry: deployment.registry, authority };
-const authorityFile = settleRoom(authority);
+const authorityFile = configureSandbox(authority);
 await openNetwork(world);
-await openNames(world, { balancers: NO_HEALTH });
+await startDns(world, { balancers: NO_HEALTH });
 await openAws(world, { machines: NO_MACHINES, balancers: NO_HEALTH, deployment: stacks });
-const { environment } = openOperatorPlace(world, { machines: NO_MACHINES, authorityFile });
+const { environment } = openOperatorWorkstation(world, { machines: NO_MACHINES, authorityFile });
 
 // Run it asynchronously, because this process serves its API calls.
 const ended = await new Promise<object>((resolve) => {
   const parameters = ['--disable-warning=ExperimentalWarning', 'tools/destroy.ts', 'loadtest', '--yes'];
-  const options = { env: { ...process.env, ...environment }, timeout: DESTROY_MS_MAX };
+  const options = { env: { ...process.env, ...environment }, timeout: DESTROY_TIMEOUT_MS };
   execFile(process.execPath, parameters, options, (error, stdout, stderr) =>
     resolve({ code: error?.code ?? 0, stdout, stderr }),
   );

@@ -13,7 +13,7 @@ const PUBLIC_ZONE = 'Z0PUBLIC';
 type Resources = Readonly<Record<string, Properties & { readonly type: string; readonly attributes?: Properties }>>;
 
 /** @param more additional resources for the first region, keyed by physical ID. */
-export function edgeWorld(more: Resources = {}): WritableRegistry {
+export function edgeRegistry(more: Resources = {}): WritableRegistry {
   const registry = createResourceRegistry();
   const add = (region: string, resources: Resources) => {
     const stack = { name: `loadtest-${region}-services`, region, account: '222222222222' } as AssembledStack;

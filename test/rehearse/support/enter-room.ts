@@ -4,10 +4,10 @@ import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { readAssembly, stacksOf } from '../../../operator/assembly.ts';
 import { prepareImages } from '../../../tools/rehearse/images/images.ts';
-import type { SmallRoom } from './small-room.ts';
+import type { SmallSandbox } from './small-room.ts';
 
 /** The `beforeAll` timeout for building the image. The first build downloads packages. */
-export const IMAGE_MS_MAX = 900_000;
+export const IMAGE_TIMEOUT_MS = 900_000;
 const ASSEMBLY = 'cdk.out';
 
 /** Returns the read-only root file system of the service image, building it if necessary. Requires `npm run synth`. */
@@ -23,7 +23,13 @@ export async function serviceImage(): Promise<string> {
 }
 
 /** @param folder a directory on disk, which is mounted at `/run/rehearsal` in the sandbox. */
-export function enterRoom({ image, folder }: { readonly image: string; readonly folder: string }): SmallRoom {
+export function startSmallSandbox({
+  image,
+  folder,
+}: {
+  readonly image: string;
+  readonly folder: string;
+}): SmallSandbox {
   const program = [
     '--disable-warning=ExperimentalWarning',
     'test/rehearse/support/small-room.ts',
@@ -36,7 +42,7 @@ export function enterRoom({ image, folder }: { readonly image: string; readonly 
   // If the sandbox has exited, the pending call reports it.
   child.stdin.on('error', () => undefined);
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-  const ask =
+  const remoteMethod =
     (method: string) =>
     async (...parameters: readonly unknown[]) => {
       child.stdin.write(`${JSON.stringify({ method, parameters })}\n`);
@@ -46,5 +52,5 @@ export function enterRoom({ image, folder }: { readonly image: string; readonly 
       if (fault !== undefined) throw new Error(fault);
       return result;
     };
-  return new Proxy({}, { get: (_, method) => ask(String(method)) }) as SmallRoom;
+  return new Proxy({}, { get: (_, method) => remoteMethod(String(method)) }) as SmallSandbox;
 }

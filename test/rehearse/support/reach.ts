@@ -2,16 +2,16 @@
  * Static reachability analysis on the rehearsal's network model. It checks DNS, listeners, routes and security groups.
  */
 
-import { type Balancer, readBalancers } from '../../../tools/rehearse/balancers/declared.ts';
-import { answer, type Circumstances } from '../../../tools/rehearse/names/answer.ts';
-import { type DeclaredNames, readNames } from '../../../tools/rehearse/names/declared.ts';
+import { type LoadBalancer, readLoadBalancers } from '../../../tools/rehearse/balancers/declared.ts';
+import { type RoutingState, resolveQuery } from '../../../tools/rehearse/names/answer.ts';
+import { type DnsConfig, readDnsConfig } from '../../../tools/rehearse/names/declared.ts';
 import { addressIn, awsAddresses } from '../../../tools/rehearse/network/aws-addresses.ts';
 import { type Peer, type RegionNetwork, readRegionNetworks } from '../../../tools/rehearse/network/declared.ts';
 import { searchLink } from '../../../tools/rehearse/search/declared.ts';
 import { INTERNET, publicAddressOf } from '../../../tools/rehearse/world.ts';
 import { covers, prefixLength } from '../../../tools/topology/cidr.ts';
 import type { ResourceRegistry } from '../../../tools/trial/resource-registry.ts';
-import { type Called, type Caller, type Place, placesCalled, readCallers } from './callers.ts';
+import { type CalledEndpoint, type Caller, endpointsCalled, readCallers, type SourceInterface } from './callers.ts';
 
 /** An address and port that accept connections. */
 interface Listener {
@@ -22,16 +22,16 @@ interface Listener {
 
 export interface Environment {
   readonly networks: readonly RegionNetwork[];
-  readonly names: DeclaredNames;
-  readonly balancers: readonly Balancer[];
+  readonly names: DnsConfig;
+  readonly balancers: readonly LoadBalancer[];
   readonly callers: readonly Caller[];
   readonly listeners: readonly Listener[];
 }
 
 const HTTPS_PORT = 443;
-const ALL_WELL: Circumstances = {
+const ALL_HEALTHY: RoutingState = {
   nearestRegion: '',
-  isWell: () => true,
+  isHealthy: () => true,
   hasHealthyTargets: () => true,
   lostPlaces: new Set(),
 };
@@ -39,12 +39,12 @@ const ALL_WELL: Circumstances = {
 /** Parses a deployed environment with the rehearsal's own readers, and propagates their errors. */
 export function readEnvironment(registry: ResourceRegistry): Environment {
   const networks = readRegionNetworks(registry);
-  const balancers = readBalancers(registry);
+  const balancers = readLoadBalancers(registry);
   const callers = readCallers(registry);
   const addresses = awsAddresses(registry);
   return {
     networks,
-    names: readNames(registry),
+    names: readDnsConfig(registry),
     balancers,
     callers,
     listeners: [
@@ -72,11 +72,11 @@ export function readEnvironment(registry: ResourceRegistry): Environment {
 }
 
 /** Returns a message for each configured endpoint that its caller cannot reach. */
-export function callsLost(environment: Environment): readonly string[] {
+export function findUnreachableEndpoints(environment: Environment): readonly string[] {
   const lost = environment.callers.flatMap((caller) =>
-    placesCalled(caller).flatMap((called) => {
+    endpointsCalled(caller).flatMap((called) => {
       const places = [...caller.places, ...(caller.own === undefined ? [] : [caller.own])];
-      const faults = places.map((place) => faultOf(environment, place, called));
+      const faults = places.map((place) => checkEndpoint(environment, place, called));
       // An instance with a persistent interface may use either interface. Any other instance must succeed from every
       // subnet.
       const isLost = caller.own === undefined ? faults.some(Boolean) : faults.every(Boolean);
@@ -87,21 +87,25 @@ export function callsLost(environment: Environment): readonly string[] {
   return [...new Set(lost)];
 }
 
-function faultOf(environment: Environment, from: Place, { host, port }: Called): string | undefined {
+function checkEndpoint(
+  environment: Environment,
+  from: SourceInterface,
+  { host, port }: CalledEndpoint,
+): string | undefined {
   const isAddress = /^[\d.]+$/.test(host);
   const found = isAddress
     ? [host]
-    : answer(environment.names, { name: host, type: 'A' }, from.region, ALL_WELL)?.flatMap(({ type, value }) =>
-        type === 'A' ? value : [],
+    : resolveQuery(environment.names, { name: host, type: 'A' }, from.region, ALL_HEALTHY)?.flatMap(
+        ({ type, value }) => (type === 'A' ? value : []),
       );
   if (found === undefined || found.length === 0) return 'no such name';
-  const faults = found.map((address) => faultAt(environment, from, { address, port }));
+  const faults = found.map((address) => checkAddress(environment, from, { address, port }));
   return faults.find((fault) => fault !== undefined);
 }
 
-function faultAt(
+function checkAddress(
   { networks, listeners }: Environment,
-  from: Place,
+  from: SourceInterface,
   { address, port }: Pick<Listener, 'address' | 'port'>,
 ): string | undefined {
   if (address === from.address) return undefined;
@@ -111,19 +115,20 @@ function faultAt(
   if (listener === undefined && address !== INTERNET.aws) return `no listener at ${address}`;
   const isPrivate = networks.some(({ range }) => covers(range, address));
   const target = { address, groupIds: isPrivate ? (listener?.groupIds ?? []) : [] };
-  if (!passes(network, { way: 'out', own: from, other: target, port })) return 'no egress rule';
-  const fault = routeFault(network, from, address);
+  if (!rulesAllow(network, { way: 'out', own: from, other: target, port })) return 'no egress rule';
+  const fault = checkRoute(network, from, address);
   if (fault !== undefined || listener === undefined || listener.groupIds.length === 0) return fault;
-  const there = networks.find(({ groupIds }) => listener.groupIds.some((id) => groupIds.includes(id)));
+  const targetNetwork = networks.find(({ groupIds }) => listener.groupIds.some((id) => groupIds.includes(id)));
   // Over the internet, the caller appears with a public address and no security group.
   const seen = isPrivate ? from : { address: publicAddressOf(from.address), groupIds: [] };
-  const isLetIn = there !== undefined && passes(there, { way: 'in', own: listener, other: seen, port });
+  const isLetIn =
+    targetNetwork !== undefined && rulesAllow(targetNetwork, { way: 'in', own: listener, other: seen, port });
   return isLetIn ? undefined : 'no ingress rule';
 }
 
-type End = Pick<Place, 'address' | 'groupIds'>;
+type End = Pick<SourceInterface, 'address' | 'groupIds'>;
 
-function passes(
+function rulesAllow(
   { rules }: RegionNetwork,
   { way, own, other, port }: { way: 'in' | 'out'; own: End; other: End; port: number },
 ): boolean {
@@ -141,7 +146,11 @@ function isPeer(peer: Peer, { address, groupIds }: End): boolean {
   return 'range' in peer ? covers(peer.range, address) : address === INTERNET.aws;
 }
 
-function routeFault({ range, subnets }: RegionNetwork, { subnetId }: Place, address: string): string | undefined {
+function checkRoute(
+  { range, subnets }: RegionNetwork,
+  { subnetId }: SourceInterface,
+  address: string,
+): string | undefined {
   if (covers(range, address)) return undefined;
   const routes = subnets.find(({ id }) => id === subnetId)?.routes ?? [];
   const [route] = routes
@@ -151,7 +160,7 @@ function routeFault({ range, subnets }: RegionNetwork, { subnetId }: Place, addr
 }
 
 /** Returns a message for each load balancer target that is not listening or is blocked by security groups. */
-export function targetsLost(
+export function findUnreachableTargets(
   { networks, balancers, callers }: Environment,
   registry: ResourceRegistry,
 ): readonly string[] {
@@ -173,8 +182,8 @@ export function targetsLost(
           balancer.links.every(({ address, securityGroupIds: groupIds }) => {
             const from = { address, groupIds };
             return (
-              passes(network, { way: 'out', own: from, other: place, port: one }) &&
-              passes(network, { way: 'in', own: place, other: from, port: one })
+              rulesAllow(network, { way: 'out', own: from, other: place, port: one }) &&
+              rulesAllow(network, { way: 'in', own: place, other: from, port: one })
             );
           }),
         ),

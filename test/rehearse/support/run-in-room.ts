@@ -2,21 +2,21 @@
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { fetchMoto } from '../../../tools/moto/moto.ts';
+import { installMoto } from '../../../tools/moto/moto.ts';
 
-interface RoomOptions {
+interface SandboxOptions {
   /** Mounted at /run/rehearsal in the sandbox. */
   readonly folder: string;
   readonly msMax: number;
 }
 
 /** @returns the last line of the program's output, parsed as JSON. */
-export async function runInRoom(
+export async function runInSandbox(
   [program, ...parameters]: readonly [string, ...string[]],
-  { folder, msMax }: RoomOptions,
+  { folder, msMax }: SandboxOptions,
 ): Promise<unknown> {
   const node = [process.execPath, '--disable-warning=ExperimentalWarning', program];
-  await fetchMoto();
+  await installMoto();
   const { stdout } = await promisify(execFile)('tools/rehearse/room.sh', [folder, ...node, ...parameters], {
     timeout: msMax,
   });

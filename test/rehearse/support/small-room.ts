@@ -5,10 +5,10 @@
 
 import { createInterface } from 'node:readline';
 import type { TargetHealth } from '../../../tools/rehearse/world.ts';
-import { openSmallWorld } from './small-world.ts';
+import { startSmallEnvironment } from './small-world.ts';
 
 /** The methods that a test can call remotely. */
-export interface SmallRoom {
+export interface SmallSandbox {
   running(): Promise<
     readonly { readonly name: string; readonly instanceId: string; readonly addresses: readonly string[] }[]
   >;
@@ -25,9 +25,9 @@ export interface SmallRoom {
 
 const RUN_SECONDS_MAX = 30;
 const [image = '', folder = ''] = process.argv.slice(2);
-const { machines, call, setHealth } = await openSmallWorld({ image, folder });
+const { machines, call, setHealth } = await startSmallEnvironment({ image, folder });
 
-const room: SmallRoom = {
+const sandbox: SmallSandbox = {
   running: async () =>
     machines.running.map(({ name, instanceId, links }) => ({
       name,
@@ -53,12 +53,12 @@ const room: SmallRoom = {
 };
 
 for await (const line of createInterface({ input: process.stdin })) {
-  const { method, parameters } = JSON.parse(line) as { method: keyof SmallRoom; parameters: readonly unknown[] };
-  const work = room[method] as (...parameters: readonly unknown[]) => Promise<unknown>;
-  const answer = await work(...parameters).then(
+  const { method, parameters } = JSON.parse(line) as { method: keyof SmallSandbox; parameters: readonly unknown[] };
+  const work = sandbox[method] as (...parameters: readonly unknown[]) => Promise<unknown>;
+  const response = await work(...parameters).then(
     (result) => ({ result: result ?? null }),
     (error: unknown) => ({ fault: String(error) }),
   );
-  process.stdout.write(`${JSON.stringify(answer)}\n`);
+  process.stdout.write(`${JSON.stringify(response)}\n`);
   if (method === 'close') process.exit();
 }

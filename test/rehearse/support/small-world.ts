@@ -1,15 +1,15 @@
 /** Deploys the small test stack in a sandbox, with emulated networking and AWS APIs. */
 
 import { startMoto } from '../../../tools/moto/moto.ts';
-import { createAuthority } from '../../../tools/rehearse/authority.ts';
+import { createRehearsalCa } from '../../../tools/rehearse/authority.ts';
 import { openAws } from '../../../tools/rehearse/aws/aws.ts';
 import { openMachines } from '../../../tools/rehearse/machines/machines.ts';
 import { openNetwork } from '../../../tools/rehearse/network/network.ts';
-import type { Machines, TargetHealth, World } from '../../../tools/rehearse/world.ts';
+import type { EmulatedAccount, Machines, TargetHealth } from '../../../tools/rehearse/world.ts';
 import { deploy } from '../../../tools/trial/deploy.ts';
 import { IMAGE_PARAMETER, REGION, SMALL_STACK } from './small-stack.ts';
 
-export interface SmallWorld {
+export interface SmallEnvironment {
   readonly machines: Machines;
   /** Sets the target health that the fake load balancers report. */
   setHealth(health: readonly TargetHealth[]): void;
@@ -20,14 +20,20 @@ export interface SmallWorld {
  * @param image the directory of a root file system.
  * @param folder the directory for volumes.
  */
-export async function openSmallWorld({ image, folder }: { image: string; folder: string }): Promise<SmallWorld> {
+export async function startSmallEnvironment({
+  image,
+  folder,
+}: {
+  image: string;
+  folder: string;
+}): Promise<SmallEnvironment> {
   const moto = await startMoto({ accountId: SMALL_STACK.account });
-  const call: SmallWorld['call'] = (service, operation, parameters) =>
+  const call: SmallEnvironment['call'] = (service, operation, parameters) =>
     moto.call({ service, region: REGION, operation, parameters });
   await call('ssm', 'PutParameter', { Name: IMAGE_PARAMETER, Type: 'String', Value: 'ami-1' });
   const { registry, faults } = await deploy([SMALL_STACK], moto);
   if (faults.length > 0) throw new Error(`the small stack failed to deploy: ${JSON.stringify(faults)}`);
-  const world: World = { account: SMALL_STACK.account, moto, registry, authority: await createAuthority() };
+  const world: EmulatedAccount = { account: SMALL_STACK.account, moto, registry, authority: await createRehearsalCa() };
 
   let health: readonly TargetHealth[] = [];
   const nothing = () => Promise.resolve();

@@ -6,9 +6,19 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
-const PARTS = ['app', 'bin', 'lib', 'operator', 'regions', 'tools', 'cdk.json', 'package.json', 'package-lock.json'];
+const COPIED_PATHS = [
+  'app',
+  'bin',
+  'lib',
+  'operator',
+  'regions',
+  'tools',
+  'cdk.json',
+  'package.json',
+  'package-lock.json',
+];
 const WEBHEAD = 'app/webhead/main.ts';
-const SYNTH_MS_MAX = 300_000;
+const SYNTH_TIMEOUT_MS = 300_000;
 
 export interface ChangedRelease {
   /** A copy of the project, which the caller deletes. */
@@ -19,7 +29,7 @@ export interface ChangedRelease {
 /** @returns a copy of the sources, which the caller deletes. */
 export function copyProject(): string {
   const root = mkdtempSync(join(tmpdir(), 'picl-idp-project-'));
-  for (const part of PARTS) cpSync(join(process.cwd(), part), join(root, part), { recursive: true });
+  for (const part of COPIED_PATHS) cpSync(join(process.cwd(), part), join(root, part), { recursive: true });
   symlinkSync(join(process.cwd(), 'node_modules'), join(root, 'node_modules'));
   return root;
 }
@@ -30,6 +40,6 @@ export async function makeChangedRelease(statement: string): Promise<ChangedRele
   const file = join(root, WEBHEAD);
   writeFileSync(file, readFileSync(file, 'utf8').replace(/^await runService\(/m, `${statement}\n$&`));
   const command = ['--disable-warning=ExperimentalWarning', 'tools/synth.ts'];
-  await promisify(execFile)(process.execPath, command, { cwd: root, timeout: SYNTH_MS_MAX });
+  await promisify(execFile)(process.execPath, command, { cwd: root, timeout: SYNTH_TIMEOUT_MS });
   return { root, assembly: join(root, 'cdk.out') };
 }

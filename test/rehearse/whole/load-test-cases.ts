@@ -8,12 +8,12 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from '@jest/globals';
 import type { LoadTestResult } from '../../../tools/loadtest/result.ts';
 import { until } from '../../support/until.ts';
-import { allWell, machinesOf, SLOWLY } from './looks.ts';
-import type { WholeRehearsal } from './rehearsal.ts';
+import { instancesOf, SLOW_POLLING, waitUntilAllHealthy } from './looks.ts';
+import type { TestRehearsal } from './rehearsal.ts';
 
 const RUN_MS_MAX = 600_000;
 
-export function loadTestCases(rehearsal: () => WholeRehearsal): void {
+export function loadTestCases(rehearsal: () => TestRehearsal): void {
   describe('a load test', () => {
     const folder = mkdtempSync(join(tmpdir(), 'rehearsed-load-'));
     afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -26,7 +26,7 @@ export function loadTestCases(rehearsal: () => WholeRehearsal): void {
       return run;
     };
     const noGenerators = () =>
-      until('no generators', async () => (await machinesOf(rehearsal(), 'generator')).length === 0, SLOWLY);
+      until('no generators', async () => (await instancesOf(rehearsal(), 'generator')).length === 0, SLOW_POLLING);
 
     test(
       'seeds accounts, runs generators and lag probes, injects a fault, and stops the generators',
@@ -46,7 +46,7 @@ export function loadTestCases(rehearsal: () => WholeRehearsal): void {
         expect(result.cpu.map(({ role }) => role)).toEqual(expect.arrayContaining(['webhead', 'cassandra']));
         expect((await rehearsal().status()).isCut).toBe(false);
         await noGenerators();
-        await allWell(rehearsal());
+        await waitUntilAllHealthy(rehearsal());
       },
       RUN_MS_MAX,
     );
@@ -55,7 +55,7 @@ export function loadTestCases(rehearsal: () => WholeRehearsal): void {
       'stops the generators when it is interrupted',
       async () => {
         const run = start('--for', '1h');
-        await until('the generator', () => run.output.includes('RSA signatures/s'), SLOWLY);
+        await until('the generator', () => run.output.includes('RSA signatures/s'), SLOW_POLLING);
         run.child.kill('SIGINT');
         expect(await run.closed).toEqual([2, null]);
         await noGenerators();

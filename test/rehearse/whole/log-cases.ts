@@ -2,13 +2,13 @@
 
 import { expect, test } from '@jest/globals';
 import { until } from '../../support/until.ts';
-import type { WholeRehearsal } from './rehearsal.ts';
+import type { TestRehearsal } from './rehearsal.ts';
 
 /** The services that write log files. Searching by role would also match lines from the systemd journal. */
 const SERVICES = ['dbwriter', 'keysigner', 'log-router', 'mail-sink', 'ring-node', 'tokenserver', 'webhead'];
-const SEARCH_MS_MAX = 180_000;
+const SEARCH_TIMEOUT_MS = 180_000;
 
-export function logCases(rehearsal: () => WholeRehearsal): void {
+export function logCases(rehearsal: () => TestRehearsal): void {
   test(
     '`logs find` returns log lines from every service',
     async () => {
@@ -19,7 +19,7 @@ export function logCases(rehearsal: () => WholeRehearsal): void {
         missing = SERVICES.filter((service) => !words.includes(service));
         return missing.length === 0;
       };
-      await until('all lines', areFound, { msMax: SEARCH_MS_MAX, everyMs: 2000 }).catch(() => undefined);
+      await until('all lines', areFound, { msMax: SEARCH_TIMEOUT_MS, everyMs: 2000 }).catch(() => undefined);
       expect(missing).toEqual([]);
       const ofCassandra = await rehearsal().exec(
         'operator',
@@ -31,6 +31,6 @@ export function logCases(rehearsal: () => WholeRehearsal): void {
       );
       expect(ofCassandra.stdout).toContain('CassandraDaemon');
     },
-    SEARCH_MS_MAX + 30_000,
+    SEARCH_TIMEOUT_MS + 30_000,
   );
 }

@@ -1,48 +1,48 @@
 /** Helpers for controlling and inspecting a loadtest rehearsal. */
 
 import { expect } from '@jest/globals';
-import type { MachineStatus } from '../../../tools/rehearse/console/protocol.ts';
+import type { InstanceStatus } from '../../../tools/rehearse/console/protocol.ts';
 import { until } from '../../support/until.ts';
-import type { WholeRehearsal } from './rehearsal.ts';
+import type { TestRehearsal } from './rehearsal.ts';
 
 export const ACCOUNTS_URL = 'https://accounts.loadtest.idp.example.org';
 export const TOKENS_URL = 'https://tokens.loadtest.idp.example.org';
-export const [FIRST, SECOND] = ['us-east-1', 'us-west-2'];
+export const [FIRST_REGION, SECOND_REGION] = ['us-east-1', 'us-west-2'];
 /** Long enough for Cassandra nodes to recover. */
-export const SLOWLY = { msMax: 240_000, everyMs: 1000 };
-const MACHINES = 27;
+export const SLOW_POLLING = { msMax: 240_000, everyMs: 1000 };
+const INSTANCE_COUNT = 27;
 
 /** Runs a console command and asserts that it succeeds. */
-export async function tell(rehearsal: WholeRehearsal, ...command: readonly string[]): Promise<string> {
+export async function runConsole(rehearsal: TestRehearsal, ...command: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await rehearsal.console(...command);
   expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
   return stdout;
 }
 
-export function shell(rehearsal: WholeRehearsal, machine: string, script: string): Promise<string> {
-  return tell(rehearsal, 'exec', machine, 'sh', '-ec', script);
+export function shell(rehearsal: TestRehearsal, machine: string, script: string): Promise<string> {
+  return runConsole(rehearsal, 'exec', machine, 'sh', '-ec', script);
 }
 
 /** Returns the instances of a role in the first region. */
-export async function machinesOf(rehearsal: WholeRehearsal, role: string): Promise<readonly MachineStatus[]> {
-  return (await rehearsal.status()).machines.filter((one) => one.role === role && one.region === FIRST);
+export async function instancesOf(rehearsal: TestRehearsal, role: string): Promise<readonly InstanceStatus[]> {
+  return (await rehearsal.status()).machines.filter((one) => one.role === role && one.region === FIRST_REGION);
 }
 
-export async function namesOf(rehearsal: WholeRehearsal, role: string): Promise<readonly string[]> {
-  return (await machinesOf(rehearsal, role)).map(({ name }) => name);
+export async function namesOf(rehearsal: TestRehearsal, role: string): Promise<readonly string[]> {
+  return (await instancesOf(rehearsal, role)).map(({ name }) => name);
 }
 
-export function allWell(rehearsal: WholeRehearsal): Promise<void> {
-  const areWell = async () => {
+export function waitUntilAllHealthy(rehearsal: TestRehearsal): Promise<void> {
+  const areHealthy = async () => {
     const { machines } = await rehearsal.status();
-    return machines.length >= MACHINES && machines.every(({ health }) => health === 'healthy');
+    return machines.length >= INSTANCE_COUNT && machines.every(({ health }) => health === 'healthy');
   };
-  return until('all instances to be healthy', areWell, SLOWLY);
+  return until('all instances to be healthy', areHealthy, SLOW_POLLING);
 }
 
 /** Runs `meanwhile` while `host` is unreachable from the given instances, to simulate an AWS service outage. */
-export async function without(
-  rehearsal: WholeRehearsal,
+export async function withHostBlocked(
+  rehearsal: TestRehearsal,
   { host, machines }: { readonly host: string; readonly machines: readonly string[] },
   meanwhile: () => Promise<void>,
 ): Promise<void> {
@@ -54,8 +54,8 @@ export async function without(
 }
 
 /** Calls one method of the client library as a user closest to `region`. */
-export async function call(rehearsal: WholeRehearsal, region: string, [method, argument]: readonly [string, unknown]) {
-  await tell(rehearsal, 'near', region);
+export async function call(rehearsal: TestRehearsal, region: string, [method, argument]: readonly [string, unknown]) {
+  await runConsole(rehearsal, 'near', region);
   const program = `const { createAccountsClient } = await import('./app/client/client.ts');
     const client = createAccountsClient({ url: '${ACCOUNTS_URL}', retriesMax: 0 });
     console.log(JSON.stringify(await client.${method}(${JSON.stringify(argument)})));`;
@@ -64,7 +64,7 @@ export async function call(rehearsal: WholeRehearsal, region: string, [method, a
   return JSON.parse(stdout);
 }
 
-export async function answers(rehearsal: WholeRehearsal, url: string): Promise<boolean> {
+export async function heartbeatSucceeds(rehearsal: TestRehearsal, url: string): Promise<boolean> {
   const { code } = await rehearsal.exec(
     'client',
     'curl',
@@ -78,7 +78,7 @@ export async function answers(rehearsal: WholeRehearsal, url: string): Promise<b
 }
 
 /** @returns `signed up`, or the error output. */
-export async function signUp(rehearsal: WholeRehearsal, region: string): Promise<string> {
+export async function signUp(rehearsal: TestRehearsal, region: string): Promise<string> {
   const { code, stderr } = await rehearsal.console('sign-up', region);
   return code === 0 ? 'signed up' : stderr;
 }

@@ -2,14 +2,14 @@
 
 import { readFileSync } from 'node:fs';
 import { expect } from '@jest/globals';
-import { installAwsCommand } from '../../support/aws-shell.ts';
-import type { WholeRehearsal } from './rehearsal.ts';
+import { installAwsCli } from '../../support/aws-shell.ts';
+import type { TestRehearsal } from './rehearsal.ts';
 
 let installed: Promise<string> | undefined;
 
 /** Asserts that the commands succeed, and returns their output. */
-export async function inOperatorShell(rehearsal: WholeRehearsal, commands: string): Promise<string> {
-  installed ??= installAwsCommand();
+export async function inOperatorShell(rehearsal: TestRehearsal, commands: string): Promise<string> {
+  installed ??= installAwsCli();
   const functions = shellAfter('### Shell functions').replace('E=prod', 'E=loadtest');
   const script = `aws() { ${await installed}/bin/python -m awscli "$@"; }\n${functions}\n${commands}`;
   const { code, stdout, stderr } = await rehearsal.exec('operator', 'bash', '--norc', '-ec', script);

@@ -10,15 +10,15 @@ import { createAccountsClient } from '../../../app/client/client.ts';
 import { syncHeaders } from '../../../tools/rehearse/journey.ts';
 
 const [url = '', tokensUrl = '', email = '', password = ''] = process.argv.slice(2);
-const REQUEST_MS_MAX = 10_000;
+const REQUEST_TIMEOUT_MS = 10_000;
 const HOUR_MS = 3_600_000;
 /** With a shorter pause, these loops would use most of two cores. */
 const PAUSE_MS = 500;
 /** After the test's event has ended, each kind of request is tried this often until it succeeds. */
 const RECOVERY_TRIES_MAX = 10;
-let goesOn = true;
+let isRunning = true;
 process.stdin.resume().once('end', () => {
-  goesOn = false;
+  isRunning = false;
 });
 
 /** `overloaded`: a timeout, 503 or 504, which load alone can cause. `rejected`: a 4xx. `broken`: anything else, such as a reset or 502. */
@@ -32,7 +32,7 @@ export interface Outcome {
   readonly failed: { readonly at: number; readonly took: number; readonly said: string; readonly kind: FailureKind }[];
 }
 
-const client = createAccountsClient({ url, retriesMax: 0, timeoutMs: REQUEST_MS_MAX });
+const client = createAccountsClient({ url, retriesMax: 0, timeoutMs: REQUEST_TIMEOUT_MS });
 const outcomes: Record<string, Outcome> = {};
 const keyPair = await makeBrowserIdKeyPair();
 const { sessionToken, ...keys } = await client.login({ email, password, keys: true });
@@ -51,13 +51,13 @@ await Promise.all([
 process.stdout.write(JSON.stringify(outcomes));
 process.exit();
 
-async function repeat(kind: string, ask: () => Promise<unknown>): Promise<void> {
+async function repeat(kind: string, send: () => Promise<unknown>): Promise<void> {
   const outcome: Outcome = { answered: 0, isServing: false, failed: [] };
   outcomes[kind] = outcome;
-  for (let late = 0; goesOn || (!outcome.isServing && late < RECOVERY_TRIES_MAX); late += goesOn ? 0 : 1) {
+  for (let late = 0; isRunning || (!outcome.isServing && late < RECOVERY_TRIES_MAX); late += isRunning ? 0 : 1) {
     const begunAt = performance.now();
     try {
-      await ask();
+      await send();
       outcome.answered += 1;
       outcome.isServing = true;
     } catch (error) {
@@ -81,9 +81,9 @@ function kindOf({ name, cause, statusCode = 0 }: Error & { readonly statusCode?:
   return isTimeout || statusCode === 503 || statusCode === 504 ? 'overloaded' : 'broken';
 }
 
-async function get(place: string, headers: Readonly<Record<string, string>> = {}): Promise<void> {
-  const answer = await fetch(place, { headers, signal: AbortSignal.timeout(REQUEST_MS_MAX) });
-  await answer.arrayBuffer();
-  if (answer.status !== 200)
-    throw Object.assign(new Error(`${place} returned ${answer.status}`), { statusCode: answer.status });
+async function get(target: string, headers: Readonly<Record<string, string>> = {}): Promise<void> {
+  const response = await fetch(target, { headers, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
+  await response.arrayBuffer();
+  if (response.status !== 200)
+    throw Object.assign(new Error(`${target} returned ${response.status}`), { statusCode: response.status });
 }

@@ -10,53 +10,54 @@ import { setTimeout as wait } from 'node:timers/promises';
 import type { Status } from '../../../tools/rehearse/console/protocol.ts';
 
 /** Includes building the images for the first time. */
-export const START_MS_MAX = 1_500_000;
+export const START_TIMEOUT_MS = 1_500_000;
 /** After this timeout, the rehearsal and all its children are killed. */
-const STOP_MS_MAX = 60_000;
+const STOP_TIMEOUT_MS = 60_000;
 const POLL_MS = 200;
 /** Matches the startup lines that announce a step or readiness. */
 const STEP = /^\d+:\d\d {2}(\$ .*|ready)$/;
 const READY = /^\d+:\d\d {2}ready$/m;
-const SAID_CHARACTERS_MAX = 8000;
+const OUTPUT_CHARACTERS_MAX = 8000;
 const COMMAND = ['--disable-warning=ExperimentalWarning', 'tools/rehearse.ts'];
 const DEFAULT = 'loadtest';
 
-export interface Ended {
+export interface CommandResult {
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
 }
 
-export interface WholeRehearsal {
+export interface TestRehearsal {
   /** The cloud assembly directory. */
   readonly assembly: string;
   /** The environment variables that select this rehearsal. */
   readonly env: NodeJS.ProcessEnv;
   /** Runs `npm run rehearse -- PARAMETERS`. */
-  console(...parameters: readonly string[]): Promise<Ended>;
+  console(...parameters: readonly string[]): Promise<CommandResult>;
   /** Runs a command on an instance, or as `operator` or `client`. */
-  exec(place: string, ...command: readonly string[]): Promise<Ended>;
+  exec(runtimeDirectory: string, ...command: readonly string[]): Promise<CommandResult>;
   /** Like `exec`, but runs the command in the background. */
-  begin(place: string, ...command: readonly string[]): ChildProcessWithoutNullStreams;
+  begin(runtimeDirectory: string, ...command: readonly string[]): ChildProcessWithoutNullStreams;
   status(): Promise<Status>;
   stop(): Promise<void>;
 }
 
 /** @throws Error with the startup output if the rehearsal fails to start. */
-export async function openRehearsal(environment = DEFAULT): Promise<WholeRehearsal> {
+export async function openRehearsal(environment = DEFAULT): Promise<TestRehearsal> {
   // Lets a developer reuse a running rehearsal instead of waiting for a new one.
   if (process.env['REHEARSAL_RUNS'] === '1' && environment === DEFAULT)
     return { ...consoleOf(process.env), assembly: 'cdk.out', stop: async () => undefined };
   return startRehearsal(environment);
 }
 
-function consoleOf(env: NodeJS.ProcessEnv, cwd = '.'): Omit<WholeRehearsal, 'assembly' | 'stop'> {
+function consoleOf(env: NodeJS.ProcessEnv, cwd = '.'): Omit<TestRehearsal, 'assembly' | 'stop'> {
   const run = (...parameters: readonly string[]) => runNode([...COMMAND, ...parameters], { env, cwd });
   return {
     env,
     console: run,
-    exec: (place, ...command) => run('exec', place, ...command),
-    begin: (place, ...command) => spawn(process.execPath, [...COMMAND, 'exec', place, ...command], { env, cwd }),
+    exec: (runtimeDirectory, ...command) => run('exec', runtimeDirectory, ...command),
+    begin: (runtimeDirectory, ...command) =>
+      spawn(process.execPath, [...COMMAND, 'exec', runtimeDirectory, ...command], { env, cwd }),
     status: async () => {
       const { code, stdout, stderr } = await run('status', '--json');
       if (code !== 0) throw new Error(stderr);
@@ -74,10 +75,11 @@ export async function startRehearsal(
   environment: string,
   options: readonly string[] = [],
   cwd = '.',
-): Promise<WholeRehearsal> {
+): Promise<TestRehearsal> {
   // Other environments get their own runtime directory, so that they can run alongside the default one.
-  const place = environment === DEFAULT ? {} : { PICL_IDP_REHEARSAL: `/run/picl-idp-rehearsal-${environment}` };
-  const env = { ...process.env, ...place };
+  const runtimeDirectory =
+    environment === DEFAULT ? {} : { PICL_IDP_REHEARSAL: `/run/picl-idp-rehearsal-${environment}` };
+  const env = { ...process.env, ...runtimeDirectory };
   // Synthesize the current sources, because `cdk.out` may be stale.
   const assembly = `.build/cdk.rehearsal.${environment}.out`;
   const synth = ['--disable-warning=ExperimentalWarning', 'tools/synth.ts', '--output', assembly];
@@ -85,22 +87,22 @@ export async function startRehearsal(
   if (synthesized.code !== 0) throw new Error(synthesized.stderr);
   const start = [...COMMAND, '--environment', environment, '--assembly', assembly, ...options];
   const child = spawn(process.execPath, start, { env, cwd, stdio: ['ignore', 'pipe', 'pipe'] });
-  let said = '';
+  let output = '';
   for (const stream of [child.stdout, child.stderr]) {
     stream.on('data', (chunk: Buffer) => {
-      said = (said + chunk).slice(-SAID_CHARACTERS_MAX);
+      output = (output + chunk).slice(-OUTPUT_CHARACTERS_MAX);
     });
   }
   // Show progress, so that the slow start is not mistaken for a hang.
   createInterface({ input: child.stdout }).on('line', (line) => {
     if (STEP.test(line)) process.stderr.write(`${line}\n`);
   });
-  const deadline = Date.now() + START_MS_MAX;
+  const deadline = Date.now() + START_TIMEOUT_MS;
   // Watch the output instead of polling `status`, because each poll would start an expensive process.
-  while (!READY.test(said)) {
-    if (child.exitCode !== null || said.includes('FAULT') || Date.now() > deadline) {
+  while (!READY.test(output)) {
+    if (child.exitCode !== null || output.includes('FAULT') || Date.now() > deadline) {
       await stop(child);
-      throw new Error(`the rehearsal did not start:\n${said}`);
+      throw new Error(`the rehearsal did not start:\n${output}`);
     }
     await wait(POLL_MS);
   }
@@ -109,13 +111,16 @@ export async function startRehearsal(
 
 async function stop(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return;
-  const timer = setTimeout(() => child.kill('SIGKILL'), STOP_MS_MAX);
+  const timer = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS);
   child.kill('SIGTERM');
   await once(child, 'close');
   clearTimeout(timer);
 }
 
-function runNode(parameters: readonly string[], options: { env: NodeJS.ProcessEnv; cwd: string }): Promise<Ended> {
+function runNode(
+  parameters: readonly string[],
+  options: { env: NodeJS.ProcessEnv; cwd: string },
+): Promise<CommandResult> {
   return new Promise((resolve) => {
     execFile(process.execPath, parameters, { ...options, maxBuffer: 64 * 2 ** 20 }, (error, stdout, stderr) =>
       resolve({ code: error === null ? 0 : Number(error.code) || 1, stdout, stderr }),

@@ -5,15 +5,15 @@ import { afterAll, describe, expect, test } from '@jest/globals';
 import { until } from '../../support/until.ts';
 import { type ChangedRelease, makeChangedRelease } from './changed-release.ts';
 import { inOperatorShell, shellAfter } from './operator-shell.ts';
-import type { WholeRehearsal } from './rehearsal.ts';
-import { failures, signUpPerson, whilePeopleUse } from './use.ts';
+import type { TestRehearsal } from './rehearsal.ts';
+import { failures, signUpTestUser, withUserTraffic } from './use.ts';
 
 const REGION = 'us-east-1';
 /** Includes building the release's images. */
-const ROLL_MS_MAX = 1_500_000;
+const ROLL_TIMEOUT_MS = 1_500_000;
 const SLOWLY = { msMax: 600_000, everyMs: 2000 };
 
-export function rollCases(rehearsal: () => WholeRehearsal): void {
+export function rollCases(rehearsal: () => TestRehearsal): void {
   const releases: ChangedRelease[] = [];
 
   // Deploy to one region only, as operators do, so that a bad release cannot break both.
@@ -24,14 +24,14 @@ export function rollCases(rehearsal: () => WholeRehearsal): void {
     return made.assembly;
   };
   const versionOf = async (machine: string) => {
-    const heard = await rehearsal().exec(
+    const result = await rehearsal().exec(
       machine,
       'curl',
       '--silent',
       '--insecure',
       'https://localhost:8443/__version__',
     );
-    return (JSON.parse(heard.stdout) as { release: string }).release;
+    return (JSON.parse(result.stdout) as { release: string }).release;
   };
   const webheads = async () =>
     (await rehearsal().status()).machines.filter(({ role, region }) => role === 'webhead' && region === REGION);
@@ -46,27 +46,27 @@ export function rollCases(rehearsal: () => WholeRehearsal): void {
       'replaces instances in batches without failing any request',
       async () => {
         const before = await webheads();
-        const standing = await versionOf(before[0]?.name ?? '');
+        const previousVersion = await versionOf(before[0]?.name ?? '');
         const next = await release("process.title = 'the next webhead';");
-        const outcomes = await whilePeopleUse(rehearsal(), await signUpPerson(rehearsal()), async () =>
+        const outcomes = await withUserTraffic(rehearsal(), await signUpTestUser(rehearsal()), async () =>
           expect(await deploy(next)).toMatchObject({ code: 0, stderr: '' }),
         );
         expect(failures(outcomes)).toEqual([]);
         const after = await webheads();
         expect(after).toHaveLength(before.length);
-        for (const { name } of after) expect(await versionOf(name)).not.toBe(standing);
+        for (const { name } of after) expect(await versionOf(name)).not.toBe(previousVersion);
       },
-      ROLL_MS_MAX,
+      ROLL_TIMEOUT_MS,
     );
 
     test(
       'that fails to start stalls at the first instance, leaves the old ones serving, and can be cancelled with the runbook',
       async () => {
         const [one] = await webheads();
-        const standing = await versionOf(one?.name ?? '');
+        const previousVersion = await versionOf(one?.name ?? '');
         // Fail only under systemd, so that the image's own test still passes.
         const broken = await release("if (process.env['INVOCATION_ID'] !== undefined) process.exit(78);");
-        const outcomes = await whilePeopleUse(rehearsal(), await signUpPerson(rehearsal()), async () => {
+        const outcomes = await withUserTraffic(rehearsal(), await signUpTestUser(rehearsal()), async () => {
           const deployed = deploy(broken);
           const stack = `aws cloudformation describe-stacks --region $R --stack-name $E-$R-services --query 'Stacks[0].StackStatus' --output text`;
           await until(
@@ -84,9 +84,9 @@ export function rollCases(rehearsal: () => WholeRehearsal): void {
           expect(await operate(stack)).toBe('UPDATE_ROLLBACK_COMPLETE');
         });
         expect(failures(outcomes)).toEqual([]);
-        for (const { name } of await webheads()) expect(await versionOf(name)).toBe(standing);
+        for (const { name } of await webheads()) expect(await versionOf(name)).toBe(previousVersion);
       },
-      ROLL_MS_MAX,
+      ROLL_TIMEOUT_MS,
     );
   });
 }

@@ -1,11 +1,11 @@
 /** Tests sign-up by external users through the public DNS names. */
 
 import { describe, expect, test } from '@jest/globals';
-import type { WholeRehearsal } from './rehearsal.ts';
+import type { TestRehearsal } from './rehearsal.ts';
 
-const JOURNEY_MS_MAX = 120_000;
+const JOURNEY_TIMEOUT_MS = 120_000;
 
-export function signUpCases(rehearsal: () => WholeRehearsal): void {
+export function signUpCases(rehearsal: () => TestRehearsal): void {
   describe('an external user', () => {
     test.each(['us-east-1', 'us-west-2'])(
       'signs up, verifies the email and gets Sync tokens in %s',
@@ -14,7 +14,7 @@ export function signUpCases(rehearsal: () => WholeRehearsal): void {
         expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
         expect(stdout).toMatch(/got a Sync token for an OAuth token/);
       },
-      JOURNEY_MS_MAX,
+      JOURNEY_TIMEOUT_MS,
     );
   });
 }

@@ -6,16 +6,16 @@ import { expect } from '@jest/globals';
 import type { Credentials } from '../../../tools/rehearse/journey.ts';
 import { CHECKS_THRESHOLDS } from '../support/thresholds.ts';
 import type { Outcome } from './people.ts';
-import type { WholeRehearsal } from './rehearsal.ts';
+import type { TestRehearsal } from './rehearsal.ts';
 
 export type Outcomes = Readonly<Record<string, Outcome>>;
 
-export interface Person extends Credentials {
+export interface TestUser extends Credentials {
   /** The public zone of the environment. */
   readonly zone: string;
 }
 
-export async function signUpPerson(rehearsal: WholeRehearsal, zone = 'loadtest.idp.example.org'): Promise<Person> {
+export async function signUpTestUser(rehearsal: TestRehearsal, zone = 'loadtest.idp.example.org'): Promise<TestUser> {
   const { stdout, stderr } = await rehearsal.console('sign-up', 'us-east-1');
   const [, email, password] = /^(\S+@\S+) with the password (\S+) syncs$/m.exec(stdout) ?? [];
   if (email === undefined || password === undefined) throw new Error(`sign-up failed: ${stderr}`);
@@ -26,21 +26,21 @@ export async function signUpPerson(rehearsal: WholeRehearsal, zone = 'loadtest.i
  * Generates traffic while `happens` runs. It calls `happens` only after the user has signed in, however long that
  * takes.
  */
-export async function whilePeopleUse(
-  rehearsal: WholeRehearsal,
-  { email, password, zone }: Person,
+export async function withUserTraffic(
+  rehearsal: TestRehearsal,
+  { email, password, zone }: TestUser,
   happens: () => Promise<unknown>,
 ): Promise<Outcomes> {
   const program = [process.execPath, '--disable-warning=ExperimentalWarning', 'test/rehearse/whole/people.ts'];
   const urls = [`https://accounts.${zone}`, `https://tokens.${zone}/1.0/sync/1.5`];
-  const people = rehearsal.begin('client', ...program, ...urls, email, password);
-  const [complaints, closed] = [text(people.stderr), once(people, 'close')];
-  const hasBegun = await Promise.race([once(people.stdout, 'data').then(() => true), closed.then(() => false)]);
-  if (!hasBegun) throw new Error(`sign-in failed: ${await complaints}`);
-  const said = text(people.stdout);
-  await happens().finally(() => people.stdin.end());
-  expect(await complaints).toBe('');
-  return JSON.parse(await said) as Outcomes;
+  const generator = rehearsal.begin('client', ...program, ...urls, email, password);
+  const [stderr, closed] = [text(generator.stderr), once(generator, 'close')];
+  const hasBegun = await Promise.race([once(generator.stdout, 'data').then(() => true), closed.then(() => false)]);
+  if (!hasBegun) throw new Error(`sign-in failed: ${await stderr}`);
+  const output = text(generator.stdout);
+  await happens().finally(() => generator.stdin.end());
+  expect(await stderr).toBe('');
+  return JSON.parse(await output) as Outcomes;
 }
 
 /**
@@ -57,6 +57,6 @@ export function failures(outcomes: Outcomes, { exceptInFlight = false } = {}): r
         if (kind === 'rejected') return true;
         return CHECKS_THRESHOLDS ? index > 0 || !exceptInFlight : kind === 'broken' && !exceptInFlight;
       })
-      .map(({ at, took, said }) => `${request} after ${at} ms, for ${took} ms: ${said}`),
+      .map(({ at, took, said: output }) => `${request} after ${at} ms, for ${took} ms: ${output}`),
   ]);
 }

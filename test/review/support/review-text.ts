@@ -31,7 +31,7 @@ export function reviewText(
 }
 
 /** Returns each section's lines by title. The text before the first section is under `verdict`. */
-export function partsOf(text: string): Readonly<Record<string, readonly string[]>> {
+export function sectionsOf(text: string): Readonly<Record<string, readonly string[]>> {
   const [first = '', ...parts] = text.split('\n## ');
   const lines = (part: string) => part.split('\n').filter((line) => line !== '');
   return {

@@ -5,7 +5,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, syml
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 
-const PARTS = [
+const COPIED_PATHS = [
   'app',
   'bin',
   'lib',
@@ -17,9 +17,9 @@ const PARTS = [
   'package-lock.json',
   'tsconfig.json',
 ];
-const COMPILED = '.build/compile-cache';
+const COMPILE_CACHE = '.build/compile-cache';
 
-export interface Ran {
+export interface RunResult {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
@@ -33,8 +33,8 @@ export function temporaryFolder(): { readonly path: string; remove(): void } {
 
 /** Copies the sources, and links the shared `node_modules` and compile cache. @returns `folder`. */
 export function checkout(folder: string): string {
-  for (const part of PARTS) cpSync(part, join(folder, part), { recursive: true });
-  for (const part of ['node_modules', COMPILED]) {
+  for (const part of COPIED_PATHS) cpSync(part, join(folder, part), { recursive: true });
+  for (const part of ['node_modules', COMPILE_CACHE]) {
     mkdirSync(part, { recursive: true });
     mkdirSync(dirname(join(folder, part)), { recursive: true });
     symlinkSync(join(process.cwd(), part), join(folder, part));
@@ -52,7 +52,7 @@ export function runIn(
     environment = {},
     before = [],
   }: { environment?: Readonly<Record<string, string>>; before?: readonly string[] } = {},
-): Ran {
+): RunResult {
   const [command = '', ...parameters] = [
     ...before,
     process.execPath,

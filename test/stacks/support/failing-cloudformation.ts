@@ -25,20 +25,20 @@ export async function serveFailing(
   how: 'failed' | 'cancelled' = 'failed',
 ): Promise<FailingCloudFormation> {
   const asked = new Map<string, number>();
-  const timesAsked = (name: string) => asked.get(name) ?? 0;
+  const deleteCount = (name: string) => asked.get(name) ?? 0;
   const status = (name: string) => {
-    if (timesAsked(name) === 0) return 'CREATE_COMPLETE';
-    if (timesAsked(name) > (failures[name] ?? 0)) return 'DELETE_COMPLETE';
+    if (deleteCount(name) === 0) return 'CREATE_COMPLETE';
+    if (deleteCount(name) > (failures[name] ?? 0)) return 'DELETE_COMPLETE';
     return how === 'failed' ? 'DELETE_FAILED' : 'UPDATE_COMPLETE';
   };
   const arnOf = (name: string) => `arn:aws:cloudformation:us-east-1:123456789012:stack/${name}/1`;
   const event = (id: string, physicalId: string, state: string, why: string) =>
     `<member><EventId>1</EventId><StackId>x</StackId><StackName>x</StackName><LogicalResourceId>${id}</LogicalResourceId><PhysicalResourceId>${physicalId}</PhysicalResourceId><ResourceStatus>${state}</ResourceStatus><ResourceStatusReason>${why}</ResourceStatusReason><Timestamp>2026-01-01T00:00:00Z</Timestamp></member>`;
-  const answers: Readonly<Record<string, (name: string) => string>> = {
+  const handlers: Readonly<Record<string, (name: string) => string>> = {
     DescribeStacks: (name) =>
       `<Stacks><member><StackId>${arnOf(name)}</StackId><StackName>${name}</StackName><CreationTime>2026-01-01T00:00:00Z</CreationTime><StackStatus>${status(name)}</StackStatus><StackStatusReason>${reason}</StackStatusReason></member></Stacks>`,
     DeleteStack: (name) => {
-      asked.set(name, timesAsked(name) + 1);
+      asked.set(name, deleteCount(name) + 1);
       return '';
     },
     // Newest first. Only the first failure of the latest attempt is the root cause.
@@ -55,14 +55,14 @@ export async function serveFailing(
     const body = new URLSearchParams(Buffer.concat(await request.toArray()).toString());
     const action = body.get('Action') ?? '';
     const [, name = ''] = /^(?:arn:.*:stack\/)?([^/]+)/.exec(body.get('StackName') ?? '') ?? [];
-    const content = answers[action]?.(name) ?? '';
+    const content = handlers[action]?.(name) ?? '';
     response.setHeader('content-type', 'text/xml');
     response.end(`<${action}Response><${action}Result>${content}</${action}Result></${action}Response>`);
   });
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
   return {
     url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
-    asked: timesAsked,
+    asked: deleteCount,
     stop: () =>
       new Promise((resolve) => {
         server.closeAllConnections();

@@ -15,7 +15,7 @@ export const SMALL: Readonly<Record<string, Build>> = {
 };
 
 /** Deletes stacks in-process with a fake clock. */
-export async function deletion(stacks: readonly AssembledStack[]) {
+export async function runDeletion(stacks: readonly AssembledStack[]) {
   const told: string[] = [];
   const slept: number[] = [];
   const log = (line: string) => void told.push(line);

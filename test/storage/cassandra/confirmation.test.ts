@@ -2,14 +2,14 @@
 
 import { describe, expect, test } from '@jest/globals';
 import { createConfirmations } from '../../../app/storage/cassandra/confirmation.ts';
-import { describeRingFault } from '../../../app/storage/cassandra/errors.ts';
+import { findCassandraFailure } from '../../../app/storage/cassandra/errors.ts';
 import type { ReadOptions, Row } from '../../../app/storage/cassandra/ring-client.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 
 const STATEMENT = 'SELECT uid FROM picl.sessions WHERE stored_id = ?';
 const REQUESTER = { clientAddress: '192.0.2.1' };
 
-function make({
+function setup({
   dataCentres = ['us-east-1', 'us-west-2'],
   dataCentresOf = (_keyspace: string): readonly string[] => dataCentres,
   fenced = [] as readonly string[],
@@ -48,20 +48,20 @@ const unreachable = async (level: ReadOptions['confirmed']): Promise<readonly Ro
 
 describe('with another active region', () => {
   test('reads rows at EACH_QUORUM and claims at SERIAL', async () => {
-    const { rows, claims, levels } = make();
+    const { rows, claims, levels } = setup();
     expect([await rows(), await claims()]).toEqual([[{ uid: 'a' }], [{ uid: 'a' }]]);
     expect(levels).toEqual(['each-quorum', 'serial']);
   });
 
   test('throws StoreUnavailable instead of using local data when that region is unreachable', async () => {
-    const { rows, claims, levels } = make({ answer: unreachable });
+    const { rows, claims, levels } = setup({ answer: unreachable });
     await expect(rows()).rejects.toThrow(StoreUnavailable);
     await expect(claims()).rejects.toThrow(StoreUnavailable);
     expect(levels).toEqual(['each-quorum', 'serial']);
   });
 
   test('assumes that other regions exist while the data centers are unknown', async () => {
-    const { rows, levels } = make({ dataCentres: [], answer: unreachable });
+    const { rows, levels } = setup({ dataCentres: [], answer: unreachable });
     await expect(rows()).rejects.toThrow(StoreUnavailable);
     expect(levels).toEqual(['each-quorum']);
   });
@@ -72,16 +72,16 @@ describe('when every other region is fenced, or there is none', () => {
     ['the other is fenced', { fenced: ['us-west-2'] }],
     ['there is no other', { dataCentres: ['us-east-1'] }],
   ])('%s: reads rows only locally', async (_case, options) => {
-    const { rows, levels } = make({ ...options, answer: unreachable });
+    const { rows, levels } = setup({ ...options, answer: unreachable });
     expect(await rows()).toEqual([{ uid: 'of this region' }]);
     expect(levels).toEqual(['in-region']);
   });
 
   test('tries SERIAL for claims, and falls back to a local read without a quorum', async () => {
-    const withWitness = make({ fenced: ['us-west-2'] });
+    const withWitness = setup({ fenced: ['us-west-2'] });
     await withWitness.claims();
     expect(withWitness.levels).toEqual(['serial']);
-    const without = make({ fenced: ['us-west-2'], answer: unreachable });
+    const without = setup({ fenced: ['us-west-2'], answer: unreachable });
     expect(await without.claims()).toEqual([{ uid: 'of this region' }]);
     expect(without.levels).toEqual(['serial', 'in-region']);
   });
@@ -89,19 +89,19 @@ describe('when every other region is fenced, or there is none', () => {
   test('does not fall back to a local claim if there is a witness', async () => {
     const dataCentresOf = (keyspace: string) =>
       keyspace === 'picl' ? ['us-east-1', 'us-west-2'] : ['us-east-1', 'us-west-2', 'us-east-2'];
-    const { claims, rows, levels } = make({ dataCentresOf, fenced: ['us-west-2'], answer: unreachable });
+    const { claims, rows, levels } = setup({ dataCentresOf, fenced: ['us-west-2'], answer: unreachable });
     await expect(claims()).rejects.toThrow(StoreUnavailable);
     expect(await rows()).toEqual([{ uid: 'of this region' }]);
     expect(levels).toEqual(['serial', 'in-region']);
   });
 
   test('does not rate-limit local reads', async () => {
-    const { rows, claims } = make({ fenced: ['us-west-2'], answer: unreachable, perAddressMax: 1 });
+    const { rows, claims } = setup({ fenced: ['us-west-2'], answer: unreachable, perAddressMax: 1 });
     for (let time = 0; time < 5; time += 1) expect([await rows(), await claims()]).toHaveLength(2);
   });
 
   test('still confirms if one of two other regions is not fenced', async () => {
-    const { rows, levels } = make({ dataCentres: ['us-east-1', 'us-west-2', 'eu-west-1'], fenced: ['us-west-2'] });
+    const { rows, levels } = setup({ dataCentres: ['us-east-1', 'us-west-2', 'eu-west-1'], fenced: ['us-west-2'] });
     await rows();
     expect(levels).toEqual(['each-quorum']);
   });
@@ -109,11 +109,11 @@ describe('when every other region is fenced, or there is none', () => {
 
 describe('bounds', () => {
   test('rate-limits each client address separately, and refills over time', async () => {
-    const { rows, claims, clock } = make({ perAddressMax: 6 });
+    const { rows, claims, clock } = setup({ perAddressMax: 6 });
     for (let time = 0; time < 3; time += 1) await Promise.all([rows(), claims()]);
     const refusal = await rows().catch((error: unknown) => error);
     expect(refusal).toBeInstanceOf(StoreUnavailable);
-    expect(describeRingFault(refusal)).toEqual({
+    expect(findCassandraFailure(refusal)).toEqual({
       kind: 'busy',
       what: 'the limit of 6 confirmations per minute for one client address is reached',
       remedy: 'this is temporary; if it persists, a client is guessing tokens or many clients share one IP address',
@@ -128,7 +128,7 @@ describe('bounds', () => {
   });
 
   test("caps an idle address's burst at one minute's allowance", async () => {
-    const { rows, clock } = make({ perAddressMax: 3 });
+    const { rows, clock } = setup({ perAddressMax: 3 });
     await rows();
     clock.now += 3_600_000;
     for (let time = 0; time < 3; time += 1) await rows();
@@ -136,7 +136,7 @@ describe('bounds', () => {
   });
 
   test('keeps the allowance when the clock is set back', async () => {
-    const { rows, clock } = make({ perAddressMax: 2 });
+    const { rows, clock } = setup({ perAddressMax: 2 });
     await rows();
     clock.now -= 3_600_000;
     await rows();
@@ -145,17 +145,17 @@ describe('bounds', () => {
 
   test('rejects reads beyond the in-flight limit, and recovers', async () => {
     const { promise, resolve } = Promise.withResolvers<readonly Row[]>();
-    const { rows, levels } = make({ inFlightMax: 4, answer: () => promise });
-    const asked = Array.from({ length: 6 }, (_, index) => rows({ clientAddress: `192.0.2.${index}` }));
+    const { rows, levels } = setup({ inFlightMax: 4, answer: () => promise });
+    const reads = Array.from({ length: 6 }, (_, index) => rows({ clientAddress: `192.0.2.${index}` }));
     resolve([]);
-    const settled = await Promise.allSettled(asked);
+    const settled = await Promise.allSettled(reads);
     expect(settled.map(({ status }) => status)).toEqual([...Array(4).fill('fulfilled'), ...Array(2).fill('rejected')]);
     expect(await rows()).toEqual([]);
     expect(levels).toHaveLength(5);
   });
 
   test('tracks 10,000 addresses and evicts the least recently used', async () => {
-    const { rows } = make({ perAddressMax: 1 });
+    const { rows } = setup({ perAddressMax: 1 });
     await rows({ clientAddress: 'first' });
     await rows({ clientAddress: 'second' });
     for (let index = 2; index < 10_000; index += 1) await rows({ clientAddress: `${index}` });

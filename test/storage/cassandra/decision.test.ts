@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
-import { type Decision, type DecisionOptions, decideOnce } from '../../../app/storage/cassandra/decision.ts';
+import { executeLwt, type Lwt, type LwtOptions } from '../../../app/storage/cassandra/decision.ts';
 import type { Row } from '../../../app/storage/cassandra/ring-client.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 
@@ -24,7 +24,7 @@ interface Step {
 }
 
 /** Simulates one row with a version and its last writer. Requests after the end of the script succeed. */
-function scriptedRing(script: readonly Step[]) {
+function scriptedClient(script: readonly Step[]) {
   const row = { version: SEEN, by: 'whoever' };
   const late: { at: number }[] = [];
   const happened = { mine: false, asked: 0, now: 0, levels: new Set<unknown>() };
@@ -50,7 +50,7 @@ function scriptedRing(script: readonly Step[]) {
     if (step.overtaken) Object.assign(row, { version: row.version + 1, by: 'another' });
     return step;
   };
-  const client: DecisionOptions['client'] = {
+  const client: LwtOptions['client'] = {
     decide: async () => {
       const { attempt } = begin();
       switch (attempt.kind) {
@@ -86,24 +86,24 @@ function judge(row: Row | undefined) {
   return row?.['version'] === SEEN + 1 ? 'moved' : 'obscured';
 }
 
-async function decideOver(script: readonly Step[], scope: Decision['scope'] = 'world') {
-  const ring = scriptedRing(script);
+async function runScript(script: readonly Step[], scope: Lwt['scope'] = 'world') {
+  const scripted = scriptedClient(script);
   const statement = { cql: 'none', values: {} };
-  const ended = await decideOnce(
+  const ended = await executeLwt(
     { scope, change: statement, readBack: statement, classify: judge },
     {
-      client: ring.client,
-      now: () => ring.happened.now,
+      client: scripted.client,
+      now: () => scripted.happened.now,
       deadline: DEADLINE,
       pause: async (ms) => {
-        ring.happened.now += ms;
+        scripted.happened.now += ms;
       },
     },
   ).catch((error: unknown) => {
     if (error instanceof StoreUnavailable) return error;
     throw error;
   });
-  return { ended, ...ring };
+  return { ended, ...scripted };
 }
 
 const step = (attempt: Attempt, more: Partial<Step> = {}): Step => ({
@@ -132,7 +132,7 @@ describe('with arbitrary losses, delays and concurrent writers', () => {
   test('a write reported as done was applied', async () => {
     await fc.assert(
       fc.asyncProperty(scripts, async (script) => {
-        const { ended, happened } = await decideOver(script);
+        const { ended, happened } = await runScript(script);
         if (!(ended instanceof Error) && ended.outcome === 'done') expect(happened.mine).toBe(true);
       }),
       { numRuns: 2000 },
@@ -142,7 +142,7 @@ describe('with arbitrary losses, delays and concurrent writers', () => {
   test('a write reported as not done is never applied', async () => {
     await fc.assert(
       fc.asyncProperty(scripts, async (script) => {
-        const { ended, happened, endLate } = await decideOver(script);
+        const { ended, happened, endLate } = await runScript(script);
         endLate();
         const isCalledNotDone = ended instanceof Error ? !ended.outcomeUnknown : ended.outcome === 'moved';
         if (isCalledNotDone) expect(happened.mine).toBe(false);
@@ -154,7 +154,7 @@ describe('with arbitrary losses, delays and concurrent writers', () => {
   test('returns soon after the deadline', async () => {
     await fc.assert(
       fc.asyncProperty(scripts, async (script) => {
-        const { happened } = await decideOver(script);
+        const { happened } = await runScript(script);
         // Allows for one in-flight read, one attempt and one backoff, each at its maximum.
         expect(happened.now).toBeLessThan(DEADLINE + 2 * 300 + 60);
       }),
@@ -163,14 +163,14 @@ describe('with arbitrary losses, delays and concurrent writers', () => {
 });
 
 test('neither reads back nor retries after a response', async () => {
-  const done = await decideOver([step({ kind: 'answered' })]);
+  const done = await runScript([step({ kind: 'answered' })]);
   expect([done.ended, done.happened.asked]).toEqual([{ outcome: 'done' }, 1]);
-  const moved = await decideOver([step({ kind: 'answered' }, { overtaken: true })]);
+  const moved = await runScript([step({ kind: 'answered' }, { overtaken: true })]);
   expect([moved.ended, moved.happened.asked]).toEqual([{ outcome: 'moved', row: { version: SEEN + 1 } }, 1]);
 });
 
 test('detects an applied write whose response was lost', async () => {
-  const { ended, happened } = await decideOver([step({ kind: 'applied-and-lost' })]);
+  const { ended, happened } = await runScript([step({ kind: 'applied-and-lost' })]);
   expect([ended, happened.asked]).toEqual([{ outcome: 'done' }, 2]);
 });
 
@@ -178,7 +178,7 @@ test('retries the `again` statement until it succeeds before reporting done', as
   const silent = new StoreUnavailable('timed out', { outcomeUnknown: true });
   const answers = [silent, silent, { applied: true }] as const;
   const asked: string[] = [];
-  const client: DecisionOptions['client'] = {
+  const client: LwtOptions['client'] = {
     decide: async (cql) => {
       const answer = answers[asked.push(cql) - 1];
       if (answer === undefined || answer instanceof Error) throw answer;
@@ -187,29 +187,29 @@ test('retries the `again` statement until it succeeds before reporting done', as
     read: async () => [{ by: 'mine' }],
   };
   const [change, again, readBack] = ['change', 'again', 'read'].map((cql) => ({ cql, values: {} }));
-  const decision = { scope: 'region', change, again, readBack, classify: judge } as Decision;
-  const decided = decideOnce(decision, { client, now: () => 0, deadline: DEADLINE, pause: async () => undefined });
-  expect([await decided, asked]).toEqual([{ outcome: 'done' }, ['change', 'again', 'again']]);
+  const lwt = { scope: 'region', change, again, readBack, classify: judge } as Lwt;
+  const result = executeLwt(lwt, { client, now: () => 0, deadline: DEADLINE, pause: async () => undefined });
+  expect([await result, asked]).toEqual([{ outcome: 'done' }, ['change', 'again', 'again']]);
 });
 
 test('retries a write that was lost before it was applied', async () => {
-  const { ended, happened } = await decideOver([step({ kind: 'lost' })]);
+  const { ended, happened } = await runScript([step({ kind: 'lost' })]);
   expect([ended, happened.asked]).toEqual([{ outcome: 'done' }, 3]);
 });
 
 test('recognizes an earlier attempt that is applied during the retry', async () => {
-  const { ended } = await decideOver([step({ kind: 'late', after: 2 })]);
+  const { ended } = await runScript([step({ kind: 'late', after: 2 })]);
   expect(ended).toEqual({ outcome: 'done' });
 });
 
 test('returns moved with the current row if another writer won during a timeout', async () => {
-  const { ended } = await decideOver([step({ kind: 'lost' }), step({ kind: 'answered' }, { overtaken: true })]);
+  const { ended } = await runScript([step({ kind: 'lost' }), step({ kind: 'answered' }, { overtaken: true })]);
   expect(ended).toEqual({ outcome: 'moved', row: { version: SEEN + 1, by: 'another' } });
 });
 
 test('reports an unknown outcome, without retrying, if later writes hide it', async () => {
   const overtaken = step({ kind: 'answered' }, { overtaken: true, readFails: true });
-  const { ended, happened } = await decideOver([
+  const { ended, happened } = await runScript([
     step({ kind: 'lost' }),
     overtaken,
     step({ kind: 'answered' }, { overtaken: true }),
@@ -219,29 +219,29 @@ test('reports an unknown outcome, without retrying, if later writes hide it', as
 });
 
 test('makes no attempt after the deadline', async () => {
-  const ring = scriptedRing([]);
+  const scripted = scriptedClient([]);
   const statement = { cql: 'none', values: {} };
-  const decision = { scope: 'world', change: statement, readBack: statement, classify: judge } as const;
-  const decided = decideOnce(decision, { client: ring.client, now: () => DEADLINE, deadline: DEADLINE });
-  await expect(decided).rejects.toMatchObject({ name: 'StoreUnavailable', outcomeUnknown: false });
-  expect(ring.happened.asked).toBe(0);
+  const lwt = { scope: 'world', change: statement, readBack: statement, classify: judge } as const;
+  const result = executeLwt(lwt, { client: scripted.client, now: () => DEADLINE, deadline: DEADLINE });
+  await expect(result).rejects.toMatchObject({ name: 'StoreUnavailable', outcomeUnknown: false });
+  expect(scripted.happened.asked).toBe(0);
 });
 
 test('does not retry if the first attempt definitely failed', async () => {
-  const { ended, happened } = await decideOver([step({ kind: 'refused' })]);
+  const { ended, happened } = await runScript([step({ kind: 'refused' })]);
   expect(ended).toMatchObject({ message: 'too few replicas', outcomeUnknown: false });
   expect(happened.asked).toBe(1);
 });
 
 test('reports an unknown outcome if Cassandra becomes unavailable after a lost attempt', async () => {
   const failing = step({ kind: 'refused' }, { readFails: true, tookMs: 100 });
-  const { ended } = await decideOver([step({ kind: 'lost' }), ...Array.from({ length: 20 }, () => failing)]);
+  const { ended } = await runScript([step({ kind: 'lost' }), ...Array.from({ length: 20 }, () => failing)]);
   expect(ended).toMatchObject({ message: 'timed out', outcomeUnknown: true });
 });
 
 test("reads back at the write's serial consistency level", async () => {
-  const world = await decideOver([step({ kind: 'lost' })], 'world');
-  const region = await decideOver([step({ kind: 'lost' })], 'region');
+  const world = await runScript([step({ kind: 'lost' })], 'world');
+  const region = await runScript([step({ kind: 'lost' })], 'region');
   expect([...world.happened.levels, ...region.happened.levels]).toEqual(['serial', 'local-serial']);
 });
 
@@ -251,6 +251,6 @@ test('rethrows programming errors unchanged', async () => {
     read: async () => [],
   };
   const statement = { cql: 'none', values: {} };
-  const decision = { scope: 'world', change: statement, readBack: statement, classify: judge } as const;
-  await expect(decideOnce(decision, { client, now: () => 0, deadline: 1 })).rejects.toThrow(TypeError);
+  const lwt = { scope: 'world', change: statement, readBack: statement, classify: judge } as const;
+  await expect(executeLwt(lwt, { client, now: () => 0, deadline: 1 })).rejects.toThrow(TypeError);
 });

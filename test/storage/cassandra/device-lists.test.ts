@@ -1,17 +1,17 @@
 /** Tests the concurrency limits on the session reads behind device lists. */
 
 import { beforeEach, expect, test } from '@jest/globals';
-import type { RingClient } from '../../../app/storage/cassandra/ring-client.ts';
+import type { CassandraClient } from '../../../app/storage/cassandra/ring-client.ts';
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { AccountReader } from '../../../app/storage/ports.ts';
 import { accountOf, deviceOf, sessionOf } from '../records.ts';
 import { storeOver } from './ring-store.ts';
-import { simulatedRing } from './simulated-ring.ts';
+import { simulatedCassandra } from './simulated-ring.ts';
 
 const DEVICES = 40;
-const AT_ONCE = 64;
-const LISTS_OF_ONE = 16;
+const TOTAL_READS_MAX = 64;
+const LISTS_PER_ACCOUNT_MAX = 16;
 /** Enough accounts to overflow the read queue. */
 const accounts = Array.from({ length: 5 }, (_, number) => accountOf(number));
 const [account = accountOf(0), other = accountOf(1)] = accounts;
@@ -21,10 +21,10 @@ let gate: PromiseWithResolvers<void>;
 let inFlight: { now: number; most: number };
 let reader: AccountReader;
 beforeEach(async () => {
-  const ring = simulatedRing();
+  const cluster = simulatedCassandra();
   gate = Promise.withResolvers();
   inFlight = { now: 0, most: 0 };
-  const { store } = storeOver({ client: ring });
+  const { store } = storeOver({ client: cluster });
   for (const [index, owner] of accounts.entries()) {
     await store.createAccount(owner, { replacesUid: undefined, events: [] });
     for (let number = index * DEVICES; number < (index + 1) * DEVICES; number += 1) {
@@ -33,15 +33,15 @@ beforeEach(async () => {
       await store.registerDevice(deviceOf(number, session));
     }
   }
-  const read: RingClient['read'] = async (cql, ...asked) => {
-    if (cql !== STATEMENTS.readSession) return ring.read(cql, ...asked);
+  const read: CassandraClient['read'] = async (cql, ...args) => {
+    if (cql !== STATEMENTS.readSession) return cluster.read(cql, ...args);
     inFlight.now += 1;
     inFlight.most = Math.max(inFlight.most, inFlight.now);
     await gate.promise;
     inFlight.now -= 1;
-    return ring.read(cql, ...asked);
+    return cluster.read(cql, ...args);
   };
-  reader = storeOver({ client: { ...ring, read } }).store;
+  reader = storeOver({ client: { ...cluster, read } }).store;
 });
 
 /** Starts `count` concurrent lists for each account. */
@@ -52,15 +52,15 @@ const lengths = (lists: Awaited<ReturnType<typeof startLists>>) =>
 const settled = () => new Promise((resolve) => setImmediate(resolve));
 
 test('completes concurrent lists within the read concurrency limit', async () => {
-  const lists = startLists(LISTS_OF_ONE);
+  const lists = startLists(LISTS_PER_ACCOUNT_MAX);
   await settled();
   gate.resolve();
-  expect(lengths(await lists)).toEqual(Array(LISTS_OF_ONE).fill(DEVICES));
-  expect(inFlight).toEqual({ now: 0, most: AT_ONCE });
+  expect(lengths(await lists)).toEqual(Array(LISTS_PER_ACCOUNT_MAX).fill(DEVICES));
+  expect(inFlight).toEqual({ now: 0, most: TOTAL_READS_MAX });
 });
 
 test('rejects excess lists for one account without affecting another', async () => {
-  const lists = startLists(LISTS_OF_ONE);
+  const lists = startLists(LISTS_PER_ACCOUNT_MAX);
   await expect(reader.devicesOf(account)).rejects.toThrow(StoreUnavailable);
   const others = startLists(1, [other]);
   gate.resolve();
@@ -70,11 +70,11 @@ test('rejects excess lists for one account without affecting another', async () 
 });
 
 test('rejects lists while the shared queue is full, and recovers', async () => {
-  const lists = startLists(LISTS_OF_ONE, accounts);
+  const lists = startLists(LISTS_PER_ACCOUNT_MAX, accounts);
   await settled();
   gate.resolve();
   const ends = lengths(await lists);
   expect(ends.filter((end) => end instanceof StoreUnavailable).length).toBeGreaterThan(0);
-  expect(ends.filter((end) => end === DEVICES).length).toBeGreaterThan(AT_ONCE / 16);
+  expect(ends.filter((end) => end === DEVICES).length).toBeGreaterThan(TOTAL_READS_MAX / 16);
   expect(lengths(await startLists(1))).toEqual([DEVICES]);
 });

@@ -5,31 +5,35 @@ import cassandra from 'cassandra-driver';
 import { SecretUnavailable } from '../../../app/platform/secrets.ts';
 import {
   causeOf,
-  mayHaveHappened,
-  type RingNodeState,
-  ringFaultOf,
+  type DriverNodeState,
+  diagnoseDriverError,
+  mayHaveApplied,
 } from '../../../app/storage/cassandra/driver-errors.ts';
-import { describeRingFault, ringUnavailable } from '../../../app/storage/cassandra/errors.ts';
+import { cassandraUnavailable, findCassandraFailure } from '../../../app/storage/cassandra/errors.ts';
 import { SchemaRefused } from '../../../app/storage/cassandra/schema-version.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 
 const { errors } = cassandra;
 const refusedConnection = new Error('connect ECONNREFUSED 10.0.0.2:9042');
-const NODES: readonly RingNodeState[] = [
+const NODES: readonly DriverNodeState[] = [
   { address: '10.0.0.1', isUp: true },
   { address: '10.0.0.2', isUp: false, reason: refusedConnection },
   { address: '10.0.0.3', isUp: false },
 ];
 
-const faultOf = (error: unknown, nodes = NODES) =>
-  ringFaultOf(error, { dataCentre: 'us-east-1', roleSecret: 'secretsmanager:picl-idp/prod/ring-role/webhead', nodes });
+const diagnose = (error: unknown, nodes = NODES) =>
+  diagnoseDriverError(error, {
+    dataCentre: 'us-east-1',
+    roleSecret: 'secretsmanager:picl-idp/prod/ring-role/webhead',
+    nodes,
+  });
 const noNode = (reasons: Record<string, unknown>) => new errors.NoHostAvailableError(reasons);
-const withCode = (code: string, members: object = {}) => Object.assign(new Error('of TLS'), { code, ...members });
-const response = (code: number, members: object = {}) =>
-  Object.assign(new errors.ResponseError(code, 'told by the ring'), members);
+const withCode = (code: string, fields: object = {}) => Object.assign(new Error('of TLS'), { code, ...fields });
+const response = (code: number, fields: object = {}) =>
+  Object.assign(new errors.ResponseError(code, 'told by the ring'), fields);
 
 test('reports the required replicas and node states when there is no local quorum', () => {
-  expect(faultOf(response(0x1000, { consistencies: 6, required: 2, alive: 1 }))).toEqual({
+  expect(diagnose(response(0x1000, { consistencies: 6, required: 2, alive: 1 }))).toEqual({
     kind: 'half-up',
     what: 'too few Cassandra nodes are up in us-east-1 (2 needed, 1 alive); node states: 10.0.0.1 up, 10.0.0.2 down (connect ECONNREFUSED 10.0.0.2:9042), 10.0.0.3 down',
     remedy: 'start the nodes that are down; run cassandra-node status on each to find the cause',
@@ -37,9 +41,9 @@ test('reports the required replicas and node states when there is no local quoru
 });
 
 test('reports an unreachable region and suggests a fence', () => {
-  const fault = faultOf(response(0x1000, { consistencies: 7, required: 2, alive: 0 }));
-  expect(fault).toMatchObject({ kind: 'other-region', what: expect.stringContaining('told by the ring') });
-  expect(fault?.remedy).toContain('picl-idp region fence REGION');
+  const diagnosis = diagnose(response(0x1000, { consistencies: 7, required: 2, alive: 0 }));
+  expect(diagnosis).toMatchObject({ kind: 'other-region', what: expect.stringContaining('told by the ring') });
+  expect(diagnosis?.remedy).toContain('picl-idp region fence REGION');
 });
 
 test.each([
@@ -109,13 +113,13 @@ test.each([
       remedy: 'start the nodes that are down; picl-idp cluster init replicates the credentials to each data center',
     },
   ],
-])("reports %s in preference to another node's connection error", (_name, reason, fault) => {
-  expect(faultOf(noNode({ '10.0.0.2:9042': refusedConnection, '10.0.0.1:9042': reason }))).toEqual(fault);
+])("reports %s in preference to another node's connection error", (_name, reason, diagnosis) => {
+  expect(diagnose(noNode({ '10.0.0.2:9042': refusedConnection, '10.0.0.1:9042': reason }))).toEqual(diagnosis);
 });
 
 test('does not report missing permissions when authorization lacks a quorum', () => {
   const message = 'Unable to perform authorization of permissions: Cannot achieve consistency level LOCAL_QUORUM';
-  expect(faultOf(new errors.ResponseError(0x2100, message))).toMatchObject({
+  expect(diagnose(new errors.ResponseError(0x2100, message))).toMatchObject({
     kind: 'half-up',
     what: expect.stringContaining(`Cassandra cannot verify credentials: ${message}; node states: 10.0.0.1 up`),
   });
@@ -123,11 +127,11 @@ test('does not report missing permissions when authorization lacks a quorum', ()
 
 test('detects a changed password from reconnection errors', () => {
   const reason = new errors.AuthenticationError('Provided username webhead and/or password are incorrect');
-  expect(faultOf(noNode({}), [{ address: '10.0.0.1', isUp: false, reason }])?.kind).toBe('login');
+  expect(diagnose(noNode({}), [{ address: '10.0.0.1', isUp: false, reason }])?.kind).toBe('login');
 });
 
 test("lists each node's error when the cluster is unreachable", () => {
-  expect(faultOf(noNode({ '10.0.0.3:9042': new Error('Connection timeout') }), NODES.slice(1))).toMatchObject({
+  expect(diagnose(noNode({ '10.0.0.3:9042': new Error('Connection timeout') }), NODES.slice(1))).toMatchObject({
     kind: 'unreachable',
     what: 'no Cassandra node responds in us-east-1: 10.0.0.2 down (connect ECONNREFUSED 10.0.0.2:9042), 10.0.0.3 down (Connection timeout)',
   });
@@ -135,11 +139,11 @@ test("lists each node's error when the cluster is unreachable", () => {
 
 test("preserves a schema error's problem and fix, even if they contain colons", () => {
   const refused = { what: "the ring's schema is behind: it lacks 0002-x", remedy: 'by CQL: restore it' };
-  expect(faultOf(new SchemaRefused(refused))).toEqual({ kind: 'schema', ...refused });
+  expect(diagnose(new SchemaRefused(refused))).toEqual({ kind: 'schema', ...refused });
 });
 
 test('reports an unreadable secret', () => {
-  expect(faultOf(new SecretUnavailable('secret file /x has mode 644, allowed: 600 or 400'))).toMatchObject({
+  expect(diagnose(new SecretUnavailable('secret file /x has mode 644, allowed: 600 or 400'))).toMatchObject({
     kind: 'secret',
     what: 'secret file /x has mode 644, allowed: 600 or 400',
   });
@@ -149,31 +153,33 @@ test('reports a full disk, although Cassandra uses the error code Invalid', () =
   const message =
     'Guardrail replica_disk_usage violated: Write request failed because disk usage exceeds failure threshold';
   const refused = new errors.ResponseError(0x2200, message);
-  expect(faultOf(refused)).toMatchObject({ kind: 'full', what: expect.stringContaining(message) });
-  expect(mayHaveHappened(refused, { isConditional: false })).toBe(false);
+  expect(diagnose(refused)).toMatchObject({ kind: 'full', what: expect.stringContaining(message) });
+  expect(mayHaveApplied(refused, { isConditional: false })).toBe(false);
 });
 
 test('does not suggest a fence for a failure at consistency ALL', () => {
-  const fault = faultOf(response(0x1000, { consistencies: 5, required: 7, alive: 6 }));
-  expect(fault).toMatchObject({ kind: 'other-region', remedy: expect.not.stringContaining('fence') });
+  const diagnosis = diagnose(response(0x1000, { consistencies: 5, required: 7, alive: 6 }));
+  expect(diagnosis).toMatchObject({ kind: 'other-region', remedy: expect.not.stringContaining('fence') });
 });
 
 test('returns undefined for programming errors', () => {
   expect(
-    [new TypeError('x'), response(0x2000), response(0x2200), 'x', undefined].map((error) => faultOf(error)),
+    [new TypeError('x'), response(0x2000), response(0x2200), 'x', undefined].map((error) => diagnose(error)),
   ).toEqual(Array(5).fill(undefined));
 });
 
 test('finds the diagnosis through error causes, and keeps addresses out of the public reason', () => {
-  const fault = { kind: 'unreachable', what: 'no ring node answers: 10.0.0.1 down', remedy: 'start it' } as const;
-  const thrown = ringUnavailable(fault, { outcomeUnknown: true });
+  const diagnosis = { kind: 'unreachable', what: 'no ring node answers: 10.0.0.1 down', remedy: 'start it' } as const;
+  const thrown = cassandraUnavailable(diagnosis, { outcomeUnknown: true });
   expect(thrown).toMatchObject({
     message: 'no ring node answers: 10.0.0.1 down: start it',
     publicReason: 'no ring node answers: see the log, and picl-idp doctor',
     outcomeUnknown: true,
   });
-  expect(describeRingFault(new Error('around it', { cause: thrown }))).toBe(fault);
-  expect([new StoreUnavailable('full'), new Error('x'), 'x'].map(describeRingFault)).toEqual(Array(3).fill(undefined));
+  expect(findCassandraFailure(new Error('around it', { cause: thrown }))).toBe(diagnosis);
+  expect([new StoreUnavailable('full'), new Error('x'), 'x'].map(findCassandraFailure)).toEqual(
+    Array(3).fill(undefined),
+  );
 });
 
 test("logs the first node's error instead of the driver's combined message", () => {

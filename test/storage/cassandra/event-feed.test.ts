@@ -4,58 +4,58 @@ import { beforeEach, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
 import { createMicrosecondClock } from '../../../app/storage/cassandra/clock.ts';
 import { createEventFeed, type EventFeed } from '../../../app/storage/cassandra/events.ts';
-import type { RingClient, Row } from '../../../app/storage/cassandra/ring-client.ts';
+import type { CassandraClient, Row } from '../../../app/storage/cassandra/ring-client.ts';
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { AccountEvent } from '../../../app/storage/records.ts';
-import { BIRTH, eventOf } from '../records.ts';
-import { simulatedRing } from './simulated-ring.ts';
+import { CREATED_AT, eventOf } from '../records.ts';
+import { simulatedCassandra } from './simulated-ring.ts';
 
 const HOUR_MS = 3_600_000;
 const TEN_MINUTES_MS = 600_000;
-const WITHHELD_MS = 15_000;
+const VISIBILITY_DELAY_MS = 15_000;
 /** How long after its start a stalled operation may still change a claim. */
-const DECIDES_MS_MAX = 120_000;
+const PENDING_TIMEOUT_MS = 120_000;
 const UID = '0a'.repeat(16);
 const REGION = 'one';
 const ALL = 1_000_000;
 
 /** Creates a simulated cluster whose claims and clock the test controls. */
-function openWorld() {
-  const world = {
-    now: BIRTH,
+function createSimulation() {
+  const simulation = {
+    now: CREATED_AT,
     /** Whether the claims have lost their quorum. */
     isCut: false,
     claims: new Map<string, Row>(),
     claimsRead: 0,
   };
-  const ring = simulatedRing({ now: () => world.now });
-  const read: RingClient['read'] = async (cql, values) => {
-    if (cql !== STATEMENTS.readSealedAccount) return ring.read(cql, values);
-    world.claimsRead += 1;
-    if (world.isCut) throw new StoreUnavailable('the regions are cut');
-    const claim = world.claims.get(String(Object.values(values)[0]));
+  const cluster = simulatedCassandra({ now: () => simulation.now });
+  const read: CassandraClient['read'] = async (cql, values) => {
+    if (cql !== STATEMENTS.readSealedAccount) return cluster.read(cql, values);
+    simulation.claimsRead += 1;
+    if (simulation.isCut) throw new StoreUnavailable('the regions are cut');
+    const claim = simulation.claims.get(String(Object.values(values)[0]));
     return claim === undefined ? [] : [claim];
   };
   /** Returns all feed rows, including pending ones. */
   const rows = async (): Promise<readonly Row[]> => {
-    const hours = await ring.read(STATEMENTS.eventHoursFrom, [REGION, 0, ALL]);
-    const events = hours.map(({ hour }) => ring.read(STATEMENTS.eventsAfter, [REGION, hour, '', ALL]));
+    const hours = await cluster.read(STATEMENTS.eventHoursFrom, [REGION, 0, ALL]);
+    const events = hours.map(({ hour }) => cluster.read(STATEMENTS.eventsAfter, [REGION, hour, '', ALL]));
     return (await Promise.all(events)).flat();
   };
   /** Creates the feed of a dbwriter whose clock is offset by `ms`. */
   const feedOff = (ms = 0): EventFeed => {
-    const now = () => world.now + ms;
-    const client = { ...ring, read, timestamp: createMicrosecondClock({ now }) };
+    const now = () => simulation.now + ms;
+    const client = { ...cluster, read, timestamp: createMicrosecondClock({ now }) };
     return createEventFeed({ client, region: REGION, now, stepMsMax: 4000 });
   };
-  return Object.assign(world, { feedOff, rows });
+  return Object.assign(simulation, { feedOff, rows });
 }
 
-let ring: ReturnType<typeof openWorld>;
+let ring: ReturnType<typeof createSimulation>;
 let feed: EventFeed;
 beforeEach(() => {
-  ring = openWorld();
+  ring = createSimulation();
   feed = ring.feedOff();
 });
 
@@ -68,7 +68,7 @@ const live = (changes: Row = {}): Row => ({
   previous_generation: 0,
   ...changes,
 });
-const toldOf = (kind: AccountEvent['kind'], generation = 7): AccountEvent => ({
+const eventFor = (kind: AccountEvent['kind'], generation = 7): AccountEvent => ({
   ...eventOf(kind, { uid: UID }),
   details: { generation },
 });
@@ -98,7 +98,7 @@ function take(
 }
 
 /** Applies a change and then crashes the writer. */
-function dieAfter(event: AccountEvent, decide: () => void, writer = feed): Promise<void> {
+function crashAfter(event: AccountEvent, decide: () => void, writer = feed): Promise<void> {
   return take(writer, { ...account, event }, (die) => {
     decide();
     return die();
@@ -123,47 +123,47 @@ describe('after a writer crash', () => {
     ],
     ['passwordChange', 'a different change won', live({ generation: 9, previous_generation: 5 }), false],
     ['reset', 'no password was set', live(), false],
-  ])('resolves a pending %s event when %s', async (kind, _when, claim, isTold) => {
+  ])('resolves a pending %s event when %s', async (kind, _when, claim, isDelivered) => {
     ring.claims.set(account.normalizedEmail, live());
-    await dieAfter(toldOf(kind), () => ring.claims.set(account.normalizedEmail, claim));
+    await crashAfter(eventFor(kind), () => ring.claims.set(account.normalizedEmail, claim));
     expect(await kinds()).toEqual([]);
-    ring.now += WITHHELD_MS;
-    expect(await kinds()).toEqual(isTold ? [kind] : []);
+    ring.now += VISIBILITY_DELAY_MS;
+    expect(await kinds()).toEqual(isDelivered ? [kind] : []);
     expect(await ring.rows()).toHaveLength(1);
-    ring.now += DECIDES_MS_MAX;
-    expect(await kinds()).toEqual(isTold ? [kind] : []);
-    expect(await kinds()).toEqual(isTold ? [kind] : []);
-    expect([ring.claimsRead, (await ring.rows()).length]).toEqual(isTold ? [1, 1] : [2, 0]);
+    ring.now += PENDING_TIMEOUT_MS;
+    expect(await kinds()).toEqual(isDelivered ? [kind] : []);
+    expect(await kinds()).toEqual(isDelivered ? [kind] : []);
+    expect([ring.claimsRead, (await ring.rows()).length]).toEqual(isDelivered ? [1, 1] : [2, 0]);
   });
 
   test('an unapplied change does not block the feed, and is delivered if it is applied late', async () => {
     ring.claims.set(account.normalizedEmail, live());
-    await dieAfter(toldOf('delete'), () => undefined);
-    await dieAfter(toldOf('verified'), () => undefined);
-    await feed.prepare([toldOf('login')])();
-    for (let waited = 0; waited + WITHHELD_MS < DECIDES_MS_MAX; waited += WITHHELD_MS) {
-      ring.now += WITHHELD_MS;
+    await crashAfter(eventFor('delete'), () => undefined);
+    await crashAfter(eventFor('verified'), () => undefined);
+    await feed.prepare([eventFor('login')])();
+    for (let waited = 0; waited + VISIBILITY_DELAY_MS < PENDING_TIMEOUT_MS; waited += VISIBILITY_DELAY_MS) {
+      ring.now += VISIBILITY_DELAY_MS;
       expect(await kinds()).toEqual(['login']);
       expect(await ring.rows()).toHaveLength(3);
     }
     ring.claims.set(account.normalizedEmail, { state: 'dead', uid: UID });
-    ring.now += WITHHELD_MS;
+    ring.now += VISIBILITY_DELAY_MS;
     expect(await kinds()).toEqual(['login', 'delete']);
     expect(await ring.rows()).toHaveLength(2);
   });
 
   test('does not read the claim during the visibility delay', async () => {
-    await dieAfter(toldOf('delete'), () => undefined);
-    ring.now += WITHHELD_MS - 1;
+    await crashAfter(eventFor('delete'), () => undefined);
+    ring.now += VISIBILITY_DELAY_MS - 1;
     await kinds();
     expect(ring.claimsRead).toBe(0);
   });
 
   test('an unresolvable event blocks later ones until the claim is readable', async () => {
-    await feed.prepare([toldOf('login')])();
-    await dieAfter(toldOf('delete'), () => undefined);
-    await feed.prepare([toldOf('verified')])();
-    ring.now += WITHHELD_MS;
+    await feed.prepare([eventFor('login')])();
+    await crashAfter(eventFor('delete'), () => undefined);
+    await feed.prepare([eventFor('verified')])();
+    ring.now += VISIBILITY_DELAY_MS;
     ring.isCut = true;
     const [first, ...others] = await feed.after(undefined, 10);
     expect([first?.kind, others]).toEqual(['login', []]);
@@ -174,60 +174,60 @@ describe('after a writer crash', () => {
 
   test('fills a page past dropped events', async () => {
     ring.claims.set(account.normalizedEmail, live());
-    for (let deaths = 0; deaths < 5; deaths += 1) await dieAfter(toldOf('delete'), () => undefined);
-    await feed.prepare([toldOf('login')])();
-    ring.now += DECIDES_MS_MAX;
+    for (let deaths = 0; deaths < 5; deaths += 1) await crashAfter(eventFor('delete'), () => undefined);
+    await feed.prepare([eventFor('login')])();
+    ring.now += PENDING_TIMEOUT_MS;
     expect((await feed.after(undefined, 2)).map(({ kind }) => kind)).toEqual(['login']);
   });
 
   test("drops an unapplied event even if its writer's clock was ahead", async () => {
     ring.claims.set(account.normalizedEmail, live());
-    await dieAfter(toldOf('delete'), () => undefined, ring.feedOff(TEN_MINUTES_MS));
-    ring.now += DECIDES_MS_MAX;
+    await crashAfter(eventFor('delete'), () => undefined, ring.feedOff(TEN_MINUTES_MS));
+    ring.now += PENDING_TIMEOUT_MS;
     await kinds();
     expect(await ring.rows()).toEqual([]);
   });
 });
 
 describe('without a crash', () => {
-  const tell = (step: () => Promise<'done' | 'refused'>) =>
-    feed.withEvents('done', { account, events: [toldOf('delete')] }, step);
+  const emit = (step: () => Promise<'done' | 'refused'>) =>
+    feed.withEvents('done', { account, events: [eventFor('delete')] }, step);
   const unavailable = (outcomeUnknown: boolean) => new StoreUnavailable('cut', { outcomeUnknown });
 
   test('delivers applied changes without reading the claim, and drops rejected ones', async () => {
-    expect(await tell(async () => 'done')).toBe('done');
-    expect(await tell(async () => 'refused')).toBe('refused');
-    await expect(tell(() => Promise.reject(unavailable(false)))).rejects.toMatchObject({ outcomeUnknown: false });
-    ring.now += WITHHELD_MS;
+    expect(await emit(async () => 'done')).toBe('done');
+    expect(await emit(async () => 'refused')).toBe('refused');
+    await expect(emit(() => Promise.reject(unavailable(false)))).rejects.toMatchObject({ outcomeUnknown: false });
+    ring.now += VISIBILITY_DELAY_MS;
     expect(await kinds()).toEqual(['delete']);
     expect([ring.claimsRead, (await ring.rows()).length]).toEqual([0, 1]);
   });
 
   test('resolves an unknown outcome from the claim', async () => {
-    await expect(tell(() => Promise.reject(unavailable(true)))).rejects.toMatchObject({ outcomeUnknown: true });
-    ring.now += WITHHELD_MS;
+    await expect(emit(() => Promise.reject(unavailable(true)))).rejects.toMatchObject({ outcomeUnknown: true });
+    ring.now += VISIBILITY_DELAY_MS;
     expect(await kinds()).toEqual(['delete']);
     expect(ring.claimsRead).toBe(1);
   });
 });
 
 test('a retried event keeps its cursor and is delivered once', async () => {
-  const write = feed.prepare([toldOf('login')]);
+  const write = feed.prepare([eventFor('login')]);
   await write();
   ring.now += 1;
   await write();
-  ring.now += WITHHELD_MS;
+  ring.now += VISIBILITY_DELAY_MS;
   expect(await kinds()).toEqual(['login']);
 });
 
 test('reads the events of several writers in cursor order, across pages and hours', async () => {
   const feeds = [ring.feedOff(-TEN_MINUTES_MS), feed, ring.feedOff(TEN_MINUTES_MS)];
-  const times = [0, 1, HOUR_MS, HOUR_MS + 1, 30 * HOUR_MS].map((ms) => BIRTH + ms);
+  const times = [0, 1, HOUR_MS, HOUR_MS + 1, 30 * HOUR_MS].map((ms) => CREATED_AT + ms);
   for (const at of times) {
     ring.now = at;
     await Promise.all(feeds.map((one) => one.prepare([eventOf('login', { uid: UID }, at)])()));
   }
-  ring.now += WITHHELD_MS;
+  ring.now += VISIBILITY_DELAY_MS;
   const all = await feed.after(undefined, 100);
   expect(all.map(({ at }) => at)).toEqual(times.flatMap((at) => feeds.map(() => at)));
   const paged = [];
@@ -254,10 +254,10 @@ const deletions = fc.record({
   end: fc.constantFrom('answers', 'dies', 'learns nothing') as fc.Arbitrary<keyof typeof ENDS>,
   /** Number of other actions that run between its start and its LWT. */
   meanwhile: fc.nat(3),
-  tookMs: fc.oneof(fc.nat(6000), fc.nat(DECIDES_MS_MAX)),
+  tookMs: fc.oneof(fc.nat(6000), fc.nat(PENDING_TIMEOUT_MS)),
   clockOffMs: clocks,
 });
-const looks = fc.record({
+const polls = fc.record({
   kind: fc.constant('look' as const),
   limit: fc.integer({ min: 1, max: 3 }),
   isCut: fc.boolean(),
@@ -265,11 +265,11 @@ const looks = fc.record({
   clockOffMs: clocks,
 });
 type Deletion = typeof deletions extends fc.Arbitrary<infer One> ? One : never;
-type Look = typeof looks extends fc.Arbitrary<infer One> ? One : never;
+type Poll = typeof polls extends fc.Arbitrary<infer One> ? One : never;
 
 /** Runs a script of overlapping deletions and feed reads. */
-async function play(script: readonly (Deletion | Look)[]) {
-  const world = openWorld();
+async function play(script: readonly (Deletion | Poll)[]) {
+  const simulation = createSimulation();
   const left = [...script];
   const happened: string[] = [];
   /** Deletions applied after a reader may have requeued them. Only these may be delivered twice. */
@@ -277,28 +277,28 @@ async function play(script: readonly (Deletion | Look)[]) {
   const told: string[] = [];
   let cursor: string | undefined;
 
-  const look = async ({ clockOffMs, limit, isCut, tookMs }: Omit<Look, 'kind'>) => {
-    world.now += tookMs;
-    world.isCut = isCut;
-    const page = await world.feedOff(clockOffMs).after(cursor, limit);
+  const poll = async ({ clockOffMs, limit, isCut, tookMs }: Omit<Poll, 'kind'>) => {
+    simulation.now += tookMs;
+    simulation.isCut = isCut;
+    const page = await simulation.feedOff(clockOffMs).after(cursor, limit);
     told.push(...page.map(({ uid }) => uid));
     cursor = page.at(-1)?.cursor ?? cursor;
     return page.length;
   };
   const remove = ({ clockOffMs, isDecided, end, meanwhile, tookMs }: Deletion) => {
-    const uid = `uid ${world.claims.size}`;
+    const uid = `uid ${simulation.claims.size}`;
     const normalizedEmail = `${uid}@example.org`;
-    world.claims.set(normalizedEmail, live({ uid }));
-    const begun = world.now;
+    simulation.claims.set(normalizedEmail, live({ uid }));
+    const begun = simulation.now;
     const event = eventOf('delete', { uid });
-    return take(world.feedOff(clockOffMs), { normalizedEmail, event }, async (die) => {
+    return take(simulation.feedOff(clockOffMs), { normalizedEmail, event }, async (die) => {
       for (let others = 0; others < meanwhile; others += 1) await next();
-      world.now += tookMs;
-      if (world.now - begun >= DECIDES_MS_MAX) throw new StoreUnavailable('its time is over');
+      simulation.now += tookMs;
+      if (simulation.now - begun >= PENDING_TIMEOUT_MS) throw new StoreUnavailable('its time is over');
       if (isDecided) {
-        world.claims.set(normalizedEmail, { state: 'dead', uid });
+        simulation.claims.set(normalizedEmail, { state: 'dead', uid });
         happened.push(uid);
-        if (world.now - begun >= WITHHELD_MS) late.add(uid);
+        if (simulation.now - begun >= VISIBILITY_DELAY_MS) late.add(uid);
       }
       return ENDS[end](isDecided, die);
     });
@@ -306,18 +306,18 @@ async function play(script: readonly (Deletion | Look)[]) {
   const next = async () => {
     const one = left.shift();
     if (one?.kind === 'deletion') await remove(one);
-    if (one?.kind === 'look') await look(one);
+    if (one?.kind === 'look') await poll(one);
   };
 
   while (left.length > 0) await next();
-  const lastLook = { clockOffMs: 0, limit: 2, isCut: false, tookMs: DECIDES_MS_MAX };
-  while ((await look(lastLook)) > 0);
-  return { happened, late, told, left: (await world.rows()).map(({ uid }) => uid) };
+  const lastPoll = { clockOffMs: 0, limit: 2, isCut: false, tookMs: PENDING_TIMEOUT_MS };
+  while ((await poll(lastPoll)) > 0);
+  return { happened, late, told, left: (await simulation.rows()).map(({ uid }) => uid) };
 }
 
 test('delivers exactly the applied deletions under any failures and skew, duplicating only late ones', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.array(fc.oneof(deletions, looks), { maxLength: 30 }), async (script) => {
+    fc.asyncProperty(fc.array(fc.oneof(deletions, polls), { maxLength: 30 }), async (script) => {
       const { happened, late, told, left } = await play(script);
       const inTime = (uids: readonly unknown[]) => uids.filter((uid) => !late.has(uid)).sort();
       for (const found of [told, left]) {

@@ -86,17 +86,17 @@ test('considers all fences while the serving regions are unknown', async () => {
 
 test('finds an older fence on the first poll after a partition heals', async () => {
   let isCut = true;
-  let looksSince = 0;
+  let pollsSince = 0;
   const { fences, told } = await open(async (level) => {
     if (level === undefined) return [FENCED];
     if (isCut) throw new StoreUnavailable('cut');
-    looksSince += 1;
+    pollsSince += 1;
     return [FENCED, EAST_FENCED];
   });
   expect(fences.isFenced('us-west-2')).toBe(true);
   isCut = false;
   await until(() => fences.isFenced('us-east-1'));
-  expect([looksSince, fences.isFenced('us-west-2')]).toEqual([1, false]);
+  expect([pollsSince, fences.isFenced('us-west-2')]).toEqual([1, false]);
   expect(told()).toEqual([
     'a region is fenced: us-west-2',
     'a region is no longer fenced: us-west-2',
@@ -131,17 +131,17 @@ test('detects and logs each fence and unfence once', async () => {
 });
 
 test('keeps the last known state and continues polling after a failure', async () => {
-  let looks = 0;
+  let polls = 0;
   let read: () => readonly Row[] = () => [FENCED];
   const { fences } = await open(async () => {
-    looks += 1;
+    polls += 1;
     return read();
   });
   read = () => {
     throw new StoreUnavailable('cut');
   };
-  const before = looks;
-  await until(() => looks >= before + 3);
+  const before = polls;
+  await until(() => polls >= before + 3);
   expect(fences.isFenced('us-west-2')).toBe(true);
   read = () => [];
   await until(() => !fences.isFenced('us-west-2'));
@@ -149,20 +149,20 @@ test('keeps the last known state and continues polling after a failure', async (
 });
 
 test('never overlaps polls, and stops after close', async () => {
-  let looks = 0;
-  let atOnce = 0;
-  let atOnceMost = 0;
+  let polls = 0;
+  let inFlight = 0;
+  let maxInFlight = 0;
   const { fences } = await open(async () => {
-    looks += 1;
-    atOnce += 1;
-    atOnceMost = Math.max(atOnceMost, atOnce);
-    if (looks > 1) await wait(3 * EVERY_MS);
-    atOnce -= 1;
+    polls += 1;
+    inFlight += 1;
+    maxInFlight = Math.max(maxInFlight, inFlight);
+    if (polls > 1) await wait(3 * EVERY_MS);
+    inFlight -= 1;
     return [];
   });
-  await until(() => looks >= 3);
+  await until(() => polls >= 3);
   fences.close();
-  const before = looks;
+  const before = polls;
   await wait(8 * EVERY_MS);
-  expect([looks, atOnceMost]).toEqual([before, 1]);
+  expect([polls, maxInFlight]).toEqual([before, 1]);
 });

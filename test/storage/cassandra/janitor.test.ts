@@ -2,30 +2,30 @@
 
 import { beforeEach, expect, test } from '@jest/globals';
 import { createJanitor } from '../../../app/storage/cassandra/janitor.ts';
-import { DEAD_SECONDS, ENDED_ACCOUNT_SECONDS } from '../../../app/storage/cassandra/lifetimes.ts';
-import type { RingClient } from '../../../app/storage/cassandra/ring-client.ts';
+import { DELETED_ACCOUNT_SECONDS, REVOCATION_SECONDS } from '../../../app/storage/cassandra/lifetimes.ts';
+import type { CassandraClient } from '../../../app/storage/cassandra/ring-client.ts';
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { AccountStore, PruneOptions } from '../../../app/storage/ports.ts';
 import { RETENTION_DAYS } from '../../../lib/cassandra/ring-backup.ts';
-import { accountOf, BIRTH, freshRecords } from '../records.ts';
+import { accountOf, CREATED_AT, freshRecords } from '../records.ts';
 import { storeOver } from './ring-store.ts';
-import { simulatedRing } from './simulated-ring.ts';
+import { simulatedCassandra } from './simulated-ring.ts';
 
-const KEEP = { now: BIRTH, sessionIdleMs: 1000, deadRowsRetentionMs: 1000, eventsRetentionMs: 1000, rowsMax: 100 };
+const KEEP = { now: CREATED_AT, sessionIdleMs: 1000, deadRowsRetentionMs: 1000, eventsRetentionMs: 1000, rowsMax: 100 };
 const DAYS_TO_RESTORE = 3;
 const HOUR_MS = 3_600_000;
-const LONG_AFTER = { ...KEEP, now: BIRTH + 1000 * ENDED_ACCOUNT_SECONDS + 1 };
+const LONG_AFTER = { ...KEEP, now: CREATED_AT + 1000 * DELETED_ACCOUNT_SECONDS + 1 };
 const account = accountOf(1);
 const next = accountOf(2, { normalizedEmail: account.normalizedEmail });
 const unverified = { replacesUid: undefined, events: [] };
-const gone = { deadAt: BIRTH, onlyUnverified: false, events: [] };
+const gone = { deadAt: CREATED_AT, onlyUnverified: false, events: [] };
 
-let client: RingClient;
+let client: CassandraClient;
 let store: AccountStore;
 beforeEach(async () => {
   freshRecords();
-  client = simulatedRing({ now: () => BIRTH });
+  client = simulatedCassandra({ now: () => CREATED_AT });
   ({ store } = storeOver({ client }));
   await store.createAccount(account, unverified);
 });
@@ -35,13 +35,13 @@ const rowOf = async (email: string) => (await client.read(STATEMENTS.readAccount
 const secondsLeft = async ({ uid }: { uid: string }) => (await entryOf({ uid }))?.['seconds_left'];
 
 /** A scan starts at a random position, so it takes two calls to cover all rows. */
-const walkAll = async (prune: AccountStore['prune'], options: PruneOptions) =>
+const scanAll = async (prune: AccountStore['prune'], options: PruneOptions) =>
   (await prune(options)) + (await prune(options));
 
 /** Creates a store that crashes right after its LWT. */
-function dyingStore(): AccountStore {
+function crashingStore(): AccountStore {
   let isDead = false;
-  const dying: RingClient = {
+  const dying: CassandraClient = {
     ...client,
     decide: async (...asked) => {
       const decided = await client.decide(...asked);
@@ -54,7 +54,7 @@ function dyingStore(): AccountStore {
     },
   };
   // The clock is frozen until the LWT, and then jumps past the deadline.
-  return storeOver({ client: dying }, { now: () => (isDead ? BIRTH + HOUR_MS : BIRTH) }).store;
+  return storeOver({ client: dying }, { now: () => (isDead ? CREATED_AT + HOUR_MS : CREATED_AT) }).store;
 }
 
 test.each([
@@ -62,37 +62,37 @@ test.each([
   // The entry of the new account is pending, too.
   ['replaced', (by: AccountStore) => by.createAccount(next, { replacesUid: account.uid, events: [] }), 2],
 ])('clears the index entry of an account %s by a crashed writer, once', async (_how, end, entries) => {
-  await expect(end(dyingStore())).rejects.toThrow(StoreUnavailable);
+  await expect(end(crashingStore())).rejects.toThrow(StoreUnavailable);
   expect(await secondsLeft(account)).toBeNull();
-  expect(await walkAll(store.prune, KEEP)).toBe(entries);
-  expect(await entryOf(account)).toMatchObject({ normalized_email: '', seconds_left: DEAD_SECONDS });
-  expect(await walkAll(store.prune, KEEP)).toBe(0);
+  expect(await scanAll(store.prune, KEEP)).toBe(entries);
+  expect(await entryOf(account)).toMatchObject({ normalized_email: '', seconds_left: REVOCATION_SECONDS });
+  expect(await scanAll(store.prune, KEEP)).toBe(0);
 });
 
 test("clears an email that an older release left in a deleted account's entry", async () => {
   await store.deleteAccount(account, gone);
-  const entry = { uid: account.uid, normalized_email: account.normalizedEmail, seconds: DEAD_SECONDS };
+  const entry = { uid: account.uid, normalized_email: account.normalizedEmail, seconds: REVOCATION_SECONDS };
   await client.write(STATEMENTS.writeEntry, { ...entry, written_at: client.timestamp() });
-  expect(await walkAll(store.prune, KEEP)).toBe(1);
+  expect(await scanAll(store.prune, KEEP)).toBe(1);
   expect(await entryOf(account)).toMatchObject({ normalized_email: '' });
 });
 
 test('keeps the entry of an account that has not replicated to this region', async () => {
   const isOfClaim = (cql: string, options: unknown) => cql === STATEMENTS.readAccount && options === undefined;
-  const behind: RingClient = {
+  const behind: CassandraClient = {
     ...client,
     read: async (cql, keys, options) => (isOfClaim(cql, options) ? [] : client.read(cql, keys, options)),
   };
-  expect(await walkAll(createJanitor(behind, store), KEEP)).toBe(0);
+  expect(await scanAll(createJanitor(behind, store), KEEP)).toBe(0);
   expect(await entryOf(account)).toMatchObject({ normalized_email: account.normalizedEmail, seconds_left: null });
 });
 
 test('purges a deleted account only after the backup retention', async () => {
-  expect(ENDED_ACCOUNT_SECONDS).toBeGreaterThan((RETENTION_DAYS + DAYS_TO_RESTORE) * 86_400);
+  expect(DELETED_ACCOUNT_SECONDS).toBeGreaterThan((RETENTION_DAYS + DAYS_TO_RESTORE) * 86_400);
   await store.deleteAccount(account, gone);
-  expect(await walkAll(store.prune, { ...LONG_AFTER, now: LONG_AFTER.now - 1 })).toBe(0);
+  expect(await scanAll(store.prune, { ...LONG_AFTER, now: LONG_AFTER.now - 1 })).toBe(0);
   expect(await rowOf(account.normalizedEmail)).toMatchObject({ state: 'dead' });
-  expect(await walkAll(store.prune, LONG_AFTER)).toBe(1);
+  expect(await scanAll(store.prune, LONG_AFTER)).toBe(1);
   expect(await rowOf(account.normalizedEmail)).toBeUndefined();
   expect(await store.createAccount(next, unverified)).toBe('created');
 });
@@ -100,9 +100,9 @@ test('purges a deleted account only after the backup retention', async () => {
 test('skips the purge while a replica is down, and continues with other work', async () => {
   await store.deleteAccount(account, gone);
   const other = accountOf(3);
-  await expect(dyingStore().createAccount(other, unverified)).rejects.toThrow(StoreUnavailable);
+  await expect(crashingStore().createAccount(other, unverified)).rejects.toThrow(StoreUnavailable);
   const asked: unknown[] = [];
-  const incomplete: RingClient = {
+  const incomplete: CassandraClient = {
     ...client,
     read: async (cql, keys, options) => {
       asked.push(options?.confirmed);
@@ -110,7 +110,7 @@ test('skips the purge while a replica is down, and continues with other work', a
       return client.read(cql, keys, options);
     },
   };
-  expect(await walkAll(createJanitor(incomplete, store), LONG_AFTER)).toBe(1);
+  expect(await scanAll(createJanitor(incomplete, store), LONG_AFTER)).toBe(1);
   expect(asked).toContain('all');
   expect(await secondsLeft(other)).toBeNull();
   expect(await rowOf(account.normalizedEmail)).toMatchObject({ state: 'dead' });
@@ -118,14 +118,14 @@ test('skips the purge while a replica is down, and continues with other work', a
 
 test('does not purge a row that a concurrent sign-up has reused', async () => {
   await store.deleteAccount(account, gone);
-  const late: RingClient = {
+  const late: CassandraClient = {
     ...client,
     decide: async (...asked) => {
       await store.createAccount(next, unverified);
       return client.decide(...asked);
     },
   };
-  expect(await walkAll(createJanitor(late, store), LONG_AFTER)).toBe(0);
+  expect(await scanAll(createJanitor(late, store), LONG_AFTER)).toBe(0);
   expect(await rowOf(account.normalizedEmail)).toMatchObject({ state: 'live', uid: next.uid });
 });
 
@@ -146,7 +146,7 @@ test.each([
 test("keeps the entry of the email's current account", async () => {
   await store.deleteAccount(account, gone);
   await store.createAccount(next, unverified);
-  expect(await walkAll(store.prune, KEEP)).toBe(0);
+  expect(await scanAll(store.prune, KEEP)).toBe(0);
   expect(await secondsLeft(next)).toBeNull();
 });
 

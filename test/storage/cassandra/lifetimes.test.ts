@@ -2,10 +2,10 @@
 
 import { expect, test } from '@jest/globals';
 import {
-  DEAD_SECONDS,
   limitSeconds,
   oneTimeTokenSeconds,
   PENDING_ENTRY_SECONDS,
+  REVOCATION_SECONDS,
   SESSION_SECONDS,
 } from '../../../app/storage/cassandra/lifetimes.ts';
 
@@ -20,7 +20,7 @@ test('TTLs match the documented values', () => {
     change: oneTimeTokenSeconds('passwordChangeToken', USUAL_IDLE),
     reset: oneTimeTokenSeconds('accountResetToken', USUAL_IDLE),
     forgot: oneTimeTokenSeconds('passwordForgotToken', USUAL_IDLE),
-    dead: DEAD_SECONDS,
+    dead: REVOCATION_SECONDS,
     pending: PENDING_ENTRY_SECONDS,
   }).toEqual({
     session: 400 * DAY,
@@ -34,10 +34,10 @@ test('TTLs match the documented values', () => {
 });
 
 // The longest tolerated delay before a region sees a revocation. Until then, it may renew the row's TTL.
-const HEARD_LATE = 99 * DAY;
+const MAX_REVOCATION_DELAY = 99 * DAY;
 
 test('a revocation marker outlives the row that it revokes', () =>
-  expect(DEAD_SECONDS).toBeGreaterThan(SESSION_SECONDS + HEARD_LATE));
+  expect(REVOCATION_SECONDS).toBeGreaterThan(SESSION_SECONDS + MAX_REVOCATION_DELAY));
 
 test('the session TTL exceeds the maximum idle timeout', () =>
   expect(SESSION_SECONDS * 1000).toBeGreaterThan(LONGEST_IDLE.idleMs));

@@ -18,7 +18,7 @@ import {
   unchanged,
   unwritten,
   writes,
-  writesParts,
+  writesPartial,
 } from '../../../app/storage/cassandra/mapping.ts';
 
 const COLUMNS = {
@@ -56,7 +56,7 @@ test('round-trips a record without writing null', () => {
 
 test('binds missing fields as undefined, because the driver requires every parameter', () => {
   const { name, nickname } = COLUMNS;
-  const written = writesParts({ name, nickname })({ nickname: null });
+  const written = writesPartial({ name, nickname })({ nickname: null });
   expect(Object.entries(written)).toEqual([
     ['name', undefined],
     ['nickname', ''],

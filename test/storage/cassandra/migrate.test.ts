@@ -3,7 +3,7 @@
  */
 
 import { describe, expect, test } from '@jest/globals';
-import { migrateRing, type SchemaSession } from '../../../app/storage/cassandra/migrate.ts';
+import { migrateCassandra, type SchemaSession } from '../../../app/storage/cassandra/migrate.ts';
 import { digestOf, MIGRATIONS, titleOf } from '../../../app/storage/cassandra/migrations/list.ts';
 import { checkSchema, type SchemaReader } from '../../../app/storage/cassandra/schema-version.ts';
 
@@ -36,16 +36,16 @@ test('every statement is idempotent', () => {
 });
 
 describe('the schema check', () => {
-  const ring = (tables: readonly string[], rows: readonly Readonly<Record<string, unknown>>[]): SchemaReader => ({
+  const cluster = (tables: readonly string[], rows: readonly Readonly<Record<string, unknown>>[]): SchemaReader => ({
     read: async (cql) => (cql.includes('system_schema') ? tables.map((table_name) => ({ table_name })) : rows),
   });
 
   test('suggests cluster init if the migrations table is missing', async () => {
-    await expect(checkSchema(ring([], []))).rejects.toThrow('the cluster has no schema: run picl-idp cluster init');
+    await expect(checkSchema(cluster([], []))).rejects.toThrow('the cluster has no schema: run picl-idp cluster init');
   });
 
   test('lists all migrations if the table is empty', async () => {
-    await expect(checkSchema(ring(['schema_migrations'], []))).rejects.toThrow(
+    await expect(checkSchema(cluster(['schema_migrations'], []))).rejects.toThrow(
       `the Cassandra schema is behind this release: it lacks ${Object.keys(DIGESTS).join(', ')}: run picl-idp cluster migrate`,
     );
   });
@@ -64,7 +64,7 @@ test('a runner keeps its lock during the longest wait for schema agreement', asy
         ? [{ state: ms < doneAtMs ? 'running' : 'done', owner: 'another', runner: 'another', at: 1 }]
         : takenOver(),
   };
-  const ran = await migrateRing(session, {
+  const ran = await migrateCassandra(session, {
     nodes: [],
     runner: 'the next',
     migrations: MIGRATIONS.slice(0, 1),

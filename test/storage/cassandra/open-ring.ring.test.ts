@@ -7,70 +7,73 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals';
-import type { RingSettings } from '../../../app/storage/cassandra/driver.ts';
-import { describeRingFault } from '../../../app/storage/cassandra/errors.ts';
-import { openRing } from '../../../app/storage/cassandra/open-ring.ts';
-import type { RingClient } from '../../../app/storage/cassandra/ring-client.ts';
+import type { CassandraStoreSettings } from '../../../app/storage/cassandra/driver.ts';
+import { findCassandraFailure } from '../../../app/storage/cassandra/errors.ts';
+import { connectCassandra } from '../../../app/storage/cassandra/open-ring.ts';
+import type { CassandraClient } from '../../../app/storage/cassandra/ring-client.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
-import type { Ring } from '../../../tools/prove/ring/ring.ts';
-import { RING_WAIT_MS_MAX, useRing } from '../../../tools/prove/ring/use-ring.ts';
+import type { TestCluster } from '../../../tools/prove/ring/ring.ts';
+import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../tools/prove/ring/use-ring.ts';
 import { describeRing } from '../../support/ring/describe-ring.ts';
 import { SILENT } from '../../support/store-fixture.ts';
 
 const READ = 'SELECT uid, created_at, dead_at, WRITETIME(uid) AS written_at FROM picl.sessions WHERE stored_id = ?';
 const WRITE = 'INSERT INTO picl.sessions (stored_id, uid, created_at) VALUES (?, ?, ?) USING TTL 60 AND TIMESTAMP ?';
 /** Generous, because six Cassandra nodes and the tests share two cores. */
-const REQUEST_MS_MAX = 10_000;
-const TEST_MS_MAX = 60_000;
+const REQUEST_TIMEOUT_MS = 10_000;
+const TEST_TIMEOUT_MS = 60_000;
 const HERE = 'us-east-1';
 const THERE = 'us-west-2';
 
 describeRing('connecting to Cassandra', () => {
-  let ring: Ring;
+  let cluster: TestCluster;
   let folder: string;
-  const clients: RingClient[] = [];
+  const clients: CassandraClient[] = [];
 
   beforeAll(async () => {
-    ring = await useRing();
+    cluster = await useTestCluster();
     folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
-  }, RING_WAIT_MS_MAX);
+  }, CLUSTER_WAIT_TIMEOUT_MS);
   afterAll(async () => {
-    await ring?.close();
+    await cluster?.close();
     await rm(folder, { recursive: true, force: true });
   });
   afterEach(async () => {
     for (const client of clients.splice(0)) await client.close();
   });
 
-  const settingsOf = (role: 'dbwriter' | 'webhead', settings: Partial<RingSettings> = {}): RingSettings => ({
-    ...ring.settings(HERE, role),
-    CASSANDRA_REQUEST_MS_MAX: REQUEST_MS_MAX,
+  const settingsOf = (
+    role: 'dbwriter' | 'webhead',
+    settings: Partial<CassandraStoreSettings> = {},
+  ): CassandraStoreSettings => ({
+    ...cluster.settings(HERE, role),
+    CASSANDRA_REQUEST_MS_MAX: REQUEST_TIMEOUT_MS,
     ...settings,
   });
-  const open = async (settings: RingSettings) => {
-    const opened = await openRing({ settings, now: Date.now, log: SILENT });
+  const open = async (settings: CassandraStoreSettings) => {
+    const opened = await connectCassandra({ settings, now: Date.now, log: SILENT });
     clients.push(opened.client);
     return opened;
   };
   /** Writes a copy of the dbwriter's secret with some fields overridden. */
-  const loginWith = async (members: object, mode = 0o600): Promise<Partial<RingSettings>> => {
+  const loginWith = async (fields: object, mode = 0o600): Promise<Partial<CassandraStoreSettings>> => {
     const file = join(folder, `${randomBytes(4).toString('hex')}.json`);
     const path = settingsOf('dbwriter').CASSANDRA_ROLE_SECRET.slice('file:'.length);
-    await writeFile(file, JSON.stringify({ ...JSON.parse(await readFile(path, 'utf8')), ...members }), { mode });
+    await writeFile(file, JSON.stringify({ ...JSON.parse(await readFile(path, 'utf8')), ...fields }), { mode });
     return { CASSANDRA_ROLE_SECRET: `file:${file}` };
   };
-  const faultOf = async (settings: RingSettings) => {
+  const diagnose = async (settings: CassandraStoreSettings) => {
     const error = await open(settings).then(
       () => undefined,
       (thrown: unknown) => thrown,
     );
     expect(error).toBeInstanceOf(StoreUnavailable);
-    return describeRingFault(error);
+    return findCassandraFailure(error);
   };
   /** Returns the node of each open connection of this process. */
   const connectedTo = () => {
     const handles = (process as unknown as { _getActiveHandles(): Partial<Socket>[] })._getActiveHandles();
-    return handles.flatMap(({ remoteAddress }) => ring.nodes.find(({ address }) => address === remoteAddress) ?? []);
+    return handles.flatMap(({ remoteAddress }) => cluster.nodes.find(({ address }) => address === remoteAddress) ?? []);
   };
   const nodesHere = () => settingsOf('dbwriter').CASSANDRA_CONTACT_POINTS;
 
@@ -90,7 +93,7 @@ describeRing('connecting to Cassandra', () => {
         [],
       ]);
     },
-    TEST_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
@@ -113,7 +116,7 @@ describeRing('connecting to Cassandra', () => {
       );
       expect(found).toEqual([{ uid: 'first', verified_by: null }]);
     },
-    TEST_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
@@ -123,7 +126,7 @@ describeRing('connecting to Cassandra', () => {
       await Promise.all(Array.from({ length: 30 }, (_, index) => client.read(READ, [`${index}`])));
       expect(connectedTo().map(({ dataCentre }) => dataCentre)).toEqual([HERE, HERE, HERE]);
     },
-    TEST_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
@@ -131,50 +134,50 @@ describeRing('connecting to Cassandra', () => {
     async () => {
       const { client } = await open(settingsOf('webhead'));
       const error = await client.write(WRITE, ['x', 'a', 1, client.timestamp()]).catch((thrown: unknown) => thrown);
-      expect(describeRingFault(error)).toMatchObject({
+      expect(findCassandraFailure(error)).toMatchObject({
         kind: 'rights',
         what: expect.stringContaining('has no MODIFY permission on <table picl.sessions>'),
         remedy: expect.stringContaining('picl-idp cluster init'),
       });
       expect(error).toMatchObject({ outcomeUnknown: false });
     },
-    TEST_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
     'rejects an unknown data center and lists the existing ones',
     async () => {
-      const fault = await faultOf(settingsOf('dbwriter', { CASSANDRA_DATA_CENTRE: 'us-esat-1' }));
+      const fault = await diagnose(settingsOf('dbwriter', { CASSANDRA_DATA_CENTRE: 'us-esat-1' }));
       expect(fault?.kind).toBe('data-centre');
       expect(fault?.what).toMatch(
         /^the cluster has no data center us-esat-1, only (us-east-1, us-west-2|us-west-2, us-east-1)/,
       );
     },
-    TEST_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
     "rejects another region's data center instead of silently using it",
     async () => {
-      const fault = await faultOf(settingsOf('dbwriter', { CASSANDRA_DATA_CENTRE: THERE }));
+      const fault = await diagnose(settingsOf('dbwriter', { CASSANDRA_DATA_CENTRE: THERE }));
       expect(fault?.kind).toBe('data-centre');
       expect(fault?.what).toMatch(/^Cassandra node \S+ is in data center us-east-1, not in us-west-2$/);
     },
-    TEST_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
     'rejects node certificates from an untrusted CA',
     async () => {
-      const nodes = join(ring.description.secretsFolder, 'ring-authority/nodes.json');
+      const nodes = join(cluster.description.secretsFolder, 'ring-authority/nodes.json');
       const { certificatePem } = JSON.parse(await readFile(nodes, 'utf8'));
       const login = await loginWith({ authorityPem: certificatePem });
-      expect(await faultOf(settingsOf('dbwriter', login))).toMatchObject({
+      expect(await diagnose(settingsOf('dbwriter', login))).toMatchObject({
         kind: 'authority',
         what: expect.stringContaining(`the CA in ${login.CASSANDRA_ROLE_SECRET} did not sign`),
       });
     },
-    TEST_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test.each([
@@ -182,21 +185,21 @@ describeRing('connecting to Cassandra', () => {
     ['an unknown role', { username: 'nobody' }],
   ])(
     'reports %s without revealing the password',
-    async (_name, members) => {
-      const fault = await faultOf(settingsOf('dbwriter', await loginWith(members)));
+    async (_name, fields) => {
+      const fault = await diagnose(settingsOf('dbwriter', await loginWith(fields)));
       expect(fault?.kind).toBe('login');
       expect(fault?.remedy).toContain('picl-idp cluster init');
       expect(JSON.stringify(fault)).not.toContain('ffff');
     },
-    TEST_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test('rejects a secret that is readable by others or has an invalid field', async () => {
-    expect(await faultOf(settingsOf('dbwriter', await loginWith({}, 0o644)))).toMatchObject({
+    expect(await diagnose(settingsOf('dbwriter', await loginWith({}, 0o644)))).toMatchObject({
       kind: 'secret',
       what: expect.stringContaining('has mode 644, allowed: 600 or 400'),
     });
-    expect(await faultOf(settingsOf('dbwriter', await loginWith({ authorityPem: 'none' })))).toMatchObject({
+    expect(await diagnose(settingsOf('dbwriter', await loginWith({ authorityPem: 'none' })))).toMatchObject({
       kind: 'secret',
       what: expect.stringContaining('authorityPem'),
     });
@@ -207,7 +210,7 @@ describeRing('connecting to Cassandra', () => {
     async () => {
       const [behind = ''] = nodesHere();
       const { CASSANDRA_PORT } = settingsOf('dbwriter');
-      const balancer = createServer((client) => {
+      const loadBalancer = createServer((client) => {
         const server = connect(CASSANDRA_PORT, behind);
         for (const [one, other] of [
           [client, server],
@@ -215,11 +218,11 @@ describeRing('connecting to Cassandra', () => {
         ] as const)
           one.on('error', () => other.destroy()).pipe(other);
       });
-      const { address, port } = await listening(balancer);
-      const fault = await faultOf(
+      const { address, port } = await listening(loadBalancer);
+      const fault = await diagnose(
         settingsOf('dbwriter', { CASSANDRA_CONTACT_POINTS: [address], CASSANDRA_PORT: port }),
       );
-      balancer.close();
+      loadBalancer.close();
       expect(fault).toMatchObject({
         kind: 'address',
         what: expect.stringMatching(
@@ -228,7 +231,7 @@ describeRing('connecting to Cassandra', () => {
         remedy: "list the nodes' own addresses in CASSANDRA_CONTACT_POINTS, not a load balancer",
       });
     },
-    TEST_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
@@ -236,14 +239,14 @@ describeRing('connecting to Cassandra', () => {
     async () => {
       const other = createServer((socket) => socket.on('error', () => undefined).end('SSH-2.0-none\r\n'));
       const { address, port } = await listening(other);
-      const fault = await faultOf(
+      const fault = await diagnose(
         settingsOf('dbwriter', { CASSANDRA_CONTACT_POINTS: [address], CASSANDRA_PORT: port }),
       );
       other.close();
       expect(fault?.kind).toBe('certificate');
       expect(fault?.remedy).toBe('set CASSANDRA_PORT to the port for CQL over TLS');
     },
-    TEST_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
@@ -251,14 +254,14 @@ describeRing('connecting to Cassandra', () => {
     async () => {
       const { client } = await open(settingsOf('dbwriter'));
       await client.close();
-      await faultOf(settingsOf('dbwriter', { CASSANDRA_DATA_CENTRE: 'us-esat-1' }));
-      await faultOf(settingsOf('dbwriter', { CASSANDRA_DATA_CENTRE: THERE }));
-      await faultOf(settingsOf('dbwriter', await loginWith({ username: 'nobody' })));
+      await diagnose(settingsOf('dbwriter', { CASSANDRA_DATA_CENTRE: 'us-esat-1' }));
+      await diagnose(settingsOf('dbwriter', { CASSANDRA_DATA_CENTRE: THERE }));
+      await diagnose(settingsOf('dbwriter', await loginWith({ username: 'nobody' })));
       await wait(500);
       expect(connectedTo()).toEqual([]);
       clients.length = 0;
     },
-    TEST_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
@@ -269,7 +272,7 @@ describeRing('connecting to Cassandra', () => {
       );
       expect(await client.read(READ, ['none'])).toEqual([]);
     },
-    TEST_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 });
 

@@ -5,21 +5,21 @@ import { openStoreFixture } from '../../support/store-fixture.ts';
 import { describeAssignments } from '../assignment-conformance.ts';
 import { describeStoreConformance } from '../conformance.ts';
 import { describeDeviceCommands } from '../device-command-conformance.ts';
-import { describeAccountSteps } from '../store-conformance.ts';
-import { describeOtherSteps, describeTokenSteps } from '../token-conformance.ts';
+import { describeAccountOperations } from '../store-conformance.ts';
+import { describeLimitsAndEvents, describeTokenOperations } from '../token-conformance.ts';
 import { backingOver, storeOver } from './ring-store.ts';
-import { useSharedRing } from './shared-ring.ts';
+import { useSharedCluster } from './shared-ring.ts';
 
 const RACES = { racesOnly: true, losesAnswers: true };
 
 describeRing('store conformance', () => {
-  const ring = useSharedRing();
-  const openStore = async () => storeOver(ring);
-  describeAccountSteps('Cassandra', openStore, RACES);
-  describeTokenSteps('Cassandra', openStore, RACES);
-  describeOtherSteps('Cassandra', openStore, RACES);
+  const cluster = useSharedCluster();
+  const openStore = async () => storeOver(cluster);
+  describeAccountOperations('Cassandra', openStore, RACES);
+  describeTokenOperations('Cassandra', openStore, RACES);
+  describeLimitsAndEvents('Cassandra', openStore, RACES);
   describeAssignments('Cassandra', openStore, RACES);
-  const openFixture = () => openStoreFixture({ backing: backingOver(ring), remote: true });
+  const openFixture = () => openStoreFixture({ backing: backingOver(cluster), remote: true });
   describeStoreConformance('Cassandra behind a dbwriter', openFixture, RACES);
   describeDeviceCommands('Cassandra behind a dbwriter', openFixture, RACES);
 });

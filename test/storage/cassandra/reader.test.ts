@@ -4,7 +4,7 @@
 
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import { createCassandraReader } from '../../../app/storage/cassandra/reader.ts';
-import type { RingClient } from '../../../app/storage/cassandra/ring-client.ts';
+import type { CassandraClient } from '../../../app/storage/cassandra/ring-client.ts';
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { liveOneTimeToken, liveSession } from '../../../app/storage/live-tokens.ts';
@@ -13,7 +13,7 @@ import type { SealedAccountRecord, SessionRecord } from '../../../app/storage/re
 import { recordingClient, type StatementName } from '../../support/recording-client.ts';
 import {
   accountOf,
-  BIRTH,
+  CREATED_AT,
   deviceOf,
   freshRecords,
   hexOf,
@@ -22,42 +22,42 @@ import {
   sessionOf,
   tokenOf,
 } from '../records.ts';
-import { behindClient } from './faulty-client.ts';
-import { confirmationsOf, memoryRing, storeOver } from './ring-store.ts';
+import { laggingClient } from './faulty-client.ts';
+import { confirmationsOf, memoryCluster, storeOver } from './ring-store.ts';
 
 describe('the Cassandra reader', () => {
-  const ring = memoryRing();
+  const cluster = memoryCluster();
 
   let store: AccountStore;
   let account: SealedAccountRecord;
   let session: SessionRecord;
   beforeEach(async () => {
     freshRecords();
-    ({ store } = storeOver(ring));
+    ({ store } = storeOver(cluster));
     account = accountOf(1);
     await store.createAccount(account, { replacesUid: undefined, events: [] });
     session = sessionOf(1, account);
     await store.createSession(session, { normalizedEmail: account.normalizedEmail, events: [] });
   });
 
-  const readerOver = (client: RingClient): AccountReader =>
+  const readerOver = (client: CassandraClient): AccountReader =>
     createCassandraReader({ client, confirmations: confirmationsOf(client) });
-  const readerBehind = (...names: readonly StatementName[]) => readerOver(behindClient(ring.client, names));
-  const idle = { now: BIRTH, idleMsMax: 1000 };
+  const readerBehind = (...names: readonly StatementName[]) => readerOver(laggingClient(cluster.client, names));
+  const idle = { now: CREATED_AT, idleMsMax: 1000 };
   const isLive = async (reader: AccountReader, { storedId } = session) =>
     liveSession(await reader.sessionWithAccount(storedId, REQUESTER), idle) !== undefined;
   const setPassword = (generation: number) =>
-    store.setPassword(account, { seenGeneration: BIRTH, password: passwordOf(1, generation), events: [] });
+    store.setPassword(account, { seenGeneration: CREATED_AT, password: passwordOf(1, generation), events: [] });
 
   /** Creates a reader whose local copy of the claim is frozen at its current value. */
-  async function readerWithClaimOfNow(): Promise<AccountReader> {
-    const before = await ring.client.read(STATEMENTS.readAccount, [account.normalizedEmail]);
+  async function readerWithFrozenClaim(): Promise<AccountReader> {
+    const before = await cluster.client.read(STATEMENTS.readAccount, [account.normalizedEmail]);
     return readerOver({
-      ...ring.client,
+      ...cluster.client,
       read: async (cql, parameters, options) =>
         cql === STATEMENTS.readAccount && options?.confirmed === undefined
           ? before
-          : ring.client.read(cql, parameters, options),
+          : cluster.client.read(cql, parameters, options),
     });
   }
 
@@ -73,16 +73,16 @@ describe('the Cassandra reader', () => {
     );
 
     test('accepts a session of a newer generation', async () => {
-      const reader = await readerWithClaimOfNow();
-      await setPassword(BIRTH + 1);
-      const fresh = sessionOf(2, account, { generation: BIRTH + 1 });
+      const reader = await readerWithFrozenClaim();
+      await setPassword(CREATED_AT + 1);
+      const fresh = sessionOf(2, account, { generation: CREATED_AT + 1 });
       await store.createSession(fresh, { normalizedEmail: account.normalizedEmail, events: [] });
       expect(await isLive(reader, fresh)).toBe(true);
     });
 
     test('accepts a session of an account that replaced another', async () => {
-      const reader = await readerWithClaimOfNow();
-      const next = accountOf(2, { normalizedEmail: account.normalizedEmail, generation: BIRTH + 1 });
+      const reader = await readerWithFrozenClaim();
+      const next = accountOf(2, { normalizedEmail: account.normalizedEmail, generation: CREATED_AT + 1 });
       await store.createAccount(next, { replacesUid: account.uid, events: [] });
       const fresh = sessionOf(2, next);
       await store.createSession(fresh, { normalizedEmail: next.normalizedEmail, events: [] });
@@ -92,56 +92,56 @@ describe('the Cassandra reader', () => {
 
     test('finds a token although its row or its newest_tokens pointer is stale', async () => {
       const [older, newer] = [1, 2].map((number) =>
-        tokenOf('accountResetToken', number, account, { createdAt: BIRTH + number }),
+        tokenOf('accountResetToken', number, account, { createdAt: CREATED_AT + number }),
       );
       if (older === undefined || newer === undefined) throw new Error('no tokens');
       await store.createOneTimeToken(older, account);
-      const newest = await ring.client.read(STATEMENTS.readNewest, [account.uid, 'accountResetToken']);
+      const newest = await cluster.client.read(STATEMENTS.readNewest, [account.uid, 'accountResetToken']);
       await store.createOneTimeToken(newer, account);
       const isTokenLive = async (reader: AccountReader, { storedId } = newer) =>
         liveOneTimeToken(await reader.oneTimeTokenWithAccount('accountResetToken', storedId, REQUESTER), {
-          now: BIRTH,
+          now: CREATED_AT,
         }) !== undefined;
       expect(await isTokenLive(readerBehind('readToken'))).toBe(true);
       const behind = readerOver({
-        ...ring.client,
+        ...cluster.client,
         read: async (cql, parameters, options) =>
           cql === STATEMENTS.readNewest && options?.confirmed === undefined
             ? newest
-            : ring.client.read(cql, parameters, options),
+            : cluster.client.read(cql, parameters, options),
       });
       expect(await isTokenLive(behind)).toBe(true);
-      expect(await isTokenLive(readerOver(ring.client), older)).toBe(false);
+      expect(await isTokenLive(readerOver(cluster.client), older)).toBe(false);
     });
 
     test('lists a device whose session has a newer generation', async () => {
-      await setPassword(BIRTH + 1);
-      const fresh = sessionOf(2, account, { generation: BIRTH + 1 });
+      await setPassword(CREATED_AT + 1);
+      const fresh = sessionOf(2, account, { generation: CREATED_AT + 1 });
       await store.createSession(fresh, { normalizedEmail: account.normalizedEmail, events: [] });
-      const before = (await ring.client.read(STATEMENTS.readAccount, [account.normalizedEmail])).map((row) => ({
+      const before = (await cluster.client.read(STATEMENTS.readAccount, [account.normalizedEmail])).map((row) => ({
         ...row,
-        generation: BIRTH,
+        generation: CREATED_AT,
       }));
       await store.registerDevice(deviceOf(1, fresh));
       const behind = readerOver({
-        ...ring.client,
+        ...cluster.client,
         read: async (cql, parameters, options) =>
-          cql === STATEMENTS.readAccount ? before : ring.client.read(cql, parameters, options),
+          cql === STATEMENTS.readAccount ? before : cluster.client.read(cql, parameters, options),
       });
       expect(await behind.devicesOf(account)).toHaveLength(1);
     });
   });
 
   describe('confirmation reads', () => {
-    const confirmed = async (ask: (reader: AccountReader) => Promise<unknown>) => {
-      const { client, take } = recordingClient(ring.client);
-      const answer = await ask(readerOver(client));
+    const confirmed = async (query: (reader: AccountReader) => Promise<unknown>) => {
+      const { client, take } = recordingClient(cluster.client);
+      const answer = await query(readerOver(client));
       const names = take().flatMap(({ how, statement }) => (how === 'confirmed-read' ? [statement] : []));
       return { answer, confirmed: names };
     };
 
     test('none for a valid session, which costs two single-partition reads', async () => {
-      const { client, take } = recordingClient(ring.client);
+      const { client, take } = recordingClient(cluster.client);
       expect(await isLive(readerOver(client))).toBe(true);
       expect(take().map(({ how, statement }) => [how, statement])).toEqual([
         ['read', 'readSession'],
@@ -162,28 +162,28 @@ describe('the Cassandra reader', () => {
         (reader: AccountReader) => reader.oneTimeTokenWithAccount('keyFetchToken', hexOf(0xc0, 99, 32), REQUESTER),
         'readToken',
       ],
-    ] as const)('one for %s that is missing locally', async (_what, ask, statement) =>
-      expect(await confirmed(ask)).toEqual({ answer: undefined, confirmed: [statement] }),
+    ] as const)('one for %s that is missing locally', async (_what, query, statement) =>
+      expect(await confirmed(query)).toEqual({ answer: undefined, confirmed: [statement] }),
     );
 
     test('none for a revoked session', async () => {
-      await store.killSession(session.storedId, { deadAt: BIRTH + 1 });
+      await store.killSession(session.storedId, { deadAt: CREATED_AT + 1 });
       const { answer, confirmed: names } = await confirmed((reader) =>
         reader.sessionWithAccount(session.storedId, REQUESTER),
       );
       expect({ answer, names }).toEqual({
-        answer: { token: { ...session, deadAt: BIRTH + 1 }, account: undefined },
+        answer: { token: { ...session, deadAt: CREATED_AT + 1 }, account: undefined },
         names: [],
       });
     });
 
     test('none for a session of an older generation', async () => {
-      await setPassword(BIRTH + 1);
+      await setPassword(CREATED_AT + 1);
       expect(await confirmed((reader) => isLive(reader))).toEqual({ answer: false, confirmed: [] });
     });
 
     test.each([
-      ['deleted', () => store.deleteAccount(account, { deadAt: BIRTH + 1, onlyUnverified: false, events: [] })],
+      ['deleted', () => store.deleteAccount(account, { deadAt: CREATED_AT + 1, onlyUnverified: false, events: [] })],
       [
         'replaced',
         () =>
@@ -203,10 +203,10 @@ describe('the Cassandra reader', () => {
 
     test('a failed confirmation throws StoreUnavailable instead of reporting a miss', async () => {
       const cut = readerOver({
-        ...ring.client,
+        ...cluster.client,
         read: async (cql, parameters, options) => {
           if (options?.confirmed !== undefined) throw new StoreUnavailable('cut');
-          return ring.client.read(cql, parameters, options);
+          return cluster.client.read(cql, parameters, options);
         },
       });
       await expect(cut.accountByEmail('nobody@example.org', REQUESTER)).rejects.toThrow(StoreUnavailable);

@@ -6,15 +6,15 @@ import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { type AccountsService, startAccountsService } from '../../support/accounts-service.ts';
 import {
-  type Asked,
   type Cost,
   costOf,
+  type RecordedStatement,
   type RecordingClient,
   recordingClient,
 } from '../../support/recording-client.ts';
 import { PUBLIC_URL, proofOf } from '../../support/store-fixture.ts';
 import { REQUEST_COSTS } from './request-costs.ts';
-import { backingOver, memoryRing } from './ring-store.ts';
+import { backingOver, memoryCluster } from './ring-store.ts';
 
 const PASSWORD = 'pässwörd';
 /** Lets shorter timers of this process fire first. Timers fire in order, so load does not change the result. */
@@ -32,18 +32,18 @@ const AUTHORIZATION = {
 };
 
 /** The fields of a request body, plus the Authorization header. */
-type AskedFor = Readonly<Record<string, unknown>> & { readonly authorization?: string };
+type RequestFields = Readonly<Record<string, unknown>> & { readonly authorization?: string };
 
 describe('request costs on Cassandra', () => {
-  const ring = memoryRing();
+  const cluster = memoryCluster();
 
   let recording: RecordingClient;
   let accounts: AccountsService;
   /** A spy on each command to the dbwriter. These calls cross a socket, so they are awaited rather than timed. */
   let commands: readonly { readonly mock: { readonly results: readonly { readonly value: unknown }[] } }[];
   beforeAll(async () => {
-    recording = recordingClient(ring.client);
-    const backing = backingOver(ring, { client: recording.client });
+    recording = recordingClient(cluster.client);
+    const backing = backingOver(cluster, { client: recording.client });
     accounts = await startAccountsService({ backing, limits: true, remote: true });
     const { writer } = accounts.fixture;
     commands = (Object.keys(writer) as (keyof typeof writer)[]).map((name) => jest.spyOn(writer, name));
@@ -51,7 +51,7 @@ describe('request costs on Cassandra', () => {
   afterAll(() => accounts?.close());
 
   /** Records the statements of the first request of each kind. `note` distinguishes requests to the same route. */
-  function watchedFetch(note: { now: string }, seen: Map<string, readonly Asked[]>): typeof fetch {
+  function watchedFetch(note: { now: string }, seen: Map<string, readonly RecordedStatement[]>): typeof fetch {
     return async (input, init) => {
       const { pathname, search } = new URL(String(input));
       const method = init?.method === 'POST' ? 'POST' : 'GET';
@@ -80,7 +80,7 @@ describe('request costs on Cassandra', () => {
 
   /** Waits for the background work that follows a response. */
   async function settled(): Promise<void> {
-    for (let before = -1; before !== recording.count() || recording.unanswered() > 0; ) {
+    for (let before = -1; before !== recording.count() || recording.inFlight() > 0; ) {
       before = recording.count();
       await sleep(QUIET_MS);
       await Promise.allSettled(commands.flatMap(({ mock }) => mock.results.map(({ value }) => value)));
@@ -88,7 +88,7 @@ describe('request costs on Cassandra', () => {
   }
 
   /** Sends every request that uses a password or session. */
-  async function everyRequest(seen: Map<string, readonly Asked[]>): Promise<void> {
+  async function everyRequest(seen: Map<string, readonly RecordedStatement[]>): Promise<void> {
     const note = { now: '' };
     const client = clientOver(watchedFetch(note, seen));
     const email = `${randomBytes(6).toString('hex')}@example.org`;
@@ -160,13 +160,13 @@ describe('request costs on Cassandra', () => {
   }
 
   /** Sends every OAuth and device message request. */
-  async function everyOAuthRequest(seen: Map<string, readonly Asked[]>): Promise<void> {
+  async function everyOAuthRequest(seen: Map<string, readonly RecordedStatement[]>): Promise<void> {
     const note = { now: '' };
     const watched = watchedFetch(note, seen);
     const client = clientOver(watched);
     const email = `${randomBytes(6).toString('hex')}@example.org`;
     const { sessionToken } = await client.createAccount({ email, password: PASSWORD, preVerified: true });
-    const ask = async (method: 'GET' | 'POST', path: string, { authorization, ...body }: AskedFor) => {
+    const send = async (method: 'GET' | 'POST', path: string, { authorization, ...body }: RequestFields) => {
       const headers = { ...JSON_TYPE, ...(authorization === undefined ? {} : { authorization }) };
       const payload = method === 'GET' ? {} : { body: JSON.stringify(body) };
       const response = await watched(PUBLIC_URL + path, { method, headers, ...payload });
@@ -175,26 +175,26 @@ describe('request costs on Cassandra', () => {
       return answer;
     };
     const signed = (method: 'GET' | 'POST', path: string, body: object = {}) =>
-      ask(method, path, { ...body, authorization: proofOf('sessionToken', sessionToken, method, path).authorization });
+      send(method, path, { ...body, authorization: proofOf('sessionToken', sessionToken, method, path).authorization });
     let accessToken: unknown;
     for (const base of ['/v1/oauth', '/v1']) {
       const { code } = await signed('POST', `${base}/authorization`, { ...AUTHORIZATION, client_id: FIREFOX });
       const asked = { client_id: FIREFOX, scope: 'profile' };
       note.now = 'for a code';
       const redemption = { grant_type: 'authorization_code', client_id: FIREFOX, code, code_verifier: VERIFIER };
-      const { refresh_token } = await ask('POST', `${base}/token`, redemption);
+      const { refresh_token } = await send('POST', `${base}/token`, redemption);
       note.now = 'for a refresh token';
-      await ask('POST', `${base}/token`, { ...asked, grant_type: 'refresh_token', refresh_token });
+      await send('POST', `${base}/token`, { ...asked, grant_type: 'refresh_token', refresh_token });
       note.now = 'for a session';
       const granted = await signed('POST', `${base}/token`, { ...asked, grant_type: 'fxa-credentials' });
       accessToken = granted['access_token'];
       note.now = '';
-      await ask('POST', `${base}/verify`, { token: accessToken });
-      await ask('POST', `${base}/destroy`, { token: refresh_token });
+      await send('POST', `${base}/verify`, { token: accessToken });
+      await send('POST', `${base}/destroy`, { token: refresh_token });
     }
-    await ask('POST', '/v1/introspect', { token: accessToken });
-    await ask('GET', '/v1/jwks', {});
-    await ask('GET', '/profile/v1/profile', { authorization: `Bearer ${accessToken}` });
+    await send('POST', '/v1/introspect', { token: accessToken });
+    await send('GET', '/v1/jwks', {});
+    await send('GET', '/profile/v1/profile', { authorization: `Bearer ${accessToken}` });
     await client.scopedKeyData(sessionToken, { clientId: FIREFOX, scope: 'profile' });
     const device = { name: 'one', type: 'desktop', availableCommands: { open: 'key' } };
     const { id: target } = await signed('POST', '/v1/account/device', device);
@@ -215,7 +215,7 @@ describe('request costs on Cassandra', () => {
   }
 
   test('every request has the documented cost, and binds no null', async () => {
-    const seen = new Map<string, readonly Asked[]>();
+    const seen = new Map<string, readonly RecordedStatement[]>();
     await everyRequest(seen);
     await everyOAuthRequest(seen);
     const costs: Record<string, Cost> = {};

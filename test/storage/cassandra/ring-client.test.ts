@@ -2,8 +2,8 @@
 
 import { afterEach, describe, expect, test } from '@jest/globals';
 import cassandra from 'cassandra-driver';
-import { describeRingFault, type RingFault } from '../../../app/storage/cassandra/errors.ts';
-import { createRingClient } from '../../../app/storage/cassandra/ring-client.ts';
+import { type CassandraFailure, findCassandraFailure } from '../../../app/storage/cassandra/errors.ts';
+import { createCassandraClient } from '../../../app/storage/cassandra/ring-client.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 
 const { errors, types } = cassandra;
@@ -24,10 +24,10 @@ function resultOf(rows: readonly Record<string, unknown>[], { isCut = false } = 
   return { rows: made, pageState: isCut ? 'more' : null } as unknown as cassandra.types.ResultSet;
 }
 
-function make(execute: Execute, { requestsMax = 8, requestMsMax = 500, isCut = false } = {}) {
+function setup(execute: Execute, { requestsMax = 8, requestMsMax = 500, isCut = false } = {}) {
   const asked: Executed[] = [];
-  const told: (RingFault['kind'] | 'closed')[] = [];
-  const client = createRingClient({
+  const told: (CassandraFailure['kind'] | 'closed')[] = [];
+  const client = createCassandraClient({
     driver: {
       client: {
         execute: (async (_cql: string, parameters: readonly unknown[], options: cassandra.QueryOptions) => {
@@ -46,8 +46,8 @@ function make(execute: Execute, { requestsMax = 8, requestMsMax = 500, isCut = f
     timestamp: () => 1,
     report: ({ kind }) => void told.push(kind),
   });
-  const refusal = async (asking: Promise<unknown>): Promise<StoreUnavailable> => {
-    const error = await asking.then(
+  const refusal = async (request: Promise<unknown>): Promise<StoreUnavailable> => {
+    const error = await request.then(
       () => undefined,
       (thrown: unknown) => thrown,
     );
@@ -64,10 +64,10 @@ afterEach(() => {
   for (const respond of unanswered.splice(0)) respond([]);
 });
 const failing = (error: unknown) => () => Promise.reject(error);
-const response = (code: number, members: object = {}) =>
-  Object.assign(new errors.ResponseError(code, 'told by the ring'), members);
-const socketClosed = (members: object = {}) =>
-  Object.assign(new Error('Socket was closed'), { isSocketError: true, ...members });
+const response = (code: number, fields: object = {}) =>
+  Object.assign(new errors.ResponseError(code, 'told by the ring'), fields);
+const socketClosed = (fields: object = {}) =>
+  Object.assign(new Error('Socket was closed'), { isSocketError: true, ...fields });
 
 const READ = 'SELECT uid FROM picl.sessions WHERE stored_id = ?';
 const WRITE = 'UPDATE picl.sessions USING TIMESTAMP ? SET dead_at = ? WHERE stored_id = ?';
@@ -83,20 +83,20 @@ describe('query options', () => {
   ] as const)(
     '%s has its consistency level, and is speculative only at LOCAL_QUORUM',
     async (_name, confirmed, options) => {
-      const { client, asked } = make(async () => []);
+      const { client, asked } = setup(async () => []);
       await client.read(READ, ['x'], confirmed === undefined ? undefined : { confirmed });
       expect(asked).toEqual([{ parameters: ['x'], options: { prepare: true, ...options } }]);
     },
   );
 
   test('a write that waits for every region is sent once', async () => {
-    const { client, asked } = make(async () => []);
+    const { client, asked } = setup(async () => []);
     await client.write(WRITE, [1, 2, 'x'], { confirmed: 'each-quorum' });
     expect(asked.map(({ options }) => options)).toEqual([{ prepare: true, consistency: 7, isIdempotent: false }]);
   });
 
   test('marks plain writes as idempotent, but not LWTs', async () => {
-    const { client, asked } = make(async () => [{ '[applied]': true }]);
+    const { client, asked } = setup(async () => [{ '[applied]': true }]);
     await client.write(WRITE, [1, 2, 'x']);
     await client.decide(DECIDE, ['u', 'e'], 'world');
     await client.decide(DECIDE, ['u', 'e'], 'region');
@@ -108,7 +108,7 @@ describe('query options', () => {
   });
 
   test('rejects null values, which would create tombstones', async () => {
-    const { client, asked } = make(async () => []);
+    const { client, asked } = setup(async () => []);
     await expect(client.write(WRITE, { dead_at: null })).rejects.toThrow('value dead_at must not be null');
     await expect(client.decide(DECIDE, { uid: null }, 'world')).rejects.toThrow('value uid must not be null');
     expect(asked).toEqual([]);
@@ -118,7 +118,7 @@ describe('query options', () => {
 describe('results', () => {
   test('converts longs to numbers, uuids to strings and sets to arrays, and keeps nulls', async () => {
     const id = '7f1fcc25-495e-43d5-9209-f234cf6ce0a4';
-    const { client } = make(async () => [
+    const { client } = setup(async () => [
       {
         created_at: types.Long.fromNumber(1_700_000_000_000),
         dead_at: null,
@@ -143,18 +143,18 @@ describe('results', () => {
   });
 
   test('rejects a long above 2^53 instead of rounding it', async () => {
-    const { client } = make(async () => [{ created_at: types.Long.fromString('9007199254740993') }]);
+    const { client } = setup(async () => [{ created_at: types.Long.fromString('9007199254740993') }]);
     await expect(client.read(READ, ['x'])).rejects.toThrow('column created_at must be an integer below 2^53');
   });
 
   test('rejects a truncated result', async () => {
-    const { client } = make(async () => [{ uid: 'a' }], { isCut: true });
+    const { client } = setup(async () => [{ uid: 'a' }], { isCut: true });
     await expect(client.read(READ, ['x'])).rejects.toThrow(RangeError);
   });
 
   test('returns the current row, if any, for an LWT that was not applied', async () => {
     const rows = [{ '[applied]': false, state: 'live' }, { '[applied]': false }, { '[applied]': true }];
-    const { client } = make(async () => rows.splice(0, 1));
+    const { client } = setup(async () => rows.splice(0, 1));
     expect(await client.decide(DECIDE, ['u', 'e'], 'world')).toEqual({ applied: false, row: { state: 'live' } });
     expect(await client.decide(DECIDE, ['u', 'e'], 'world')).toEqual({ applied: false, row: undefined });
     expect(await client.decide(DECIDE, ['u', 'e'], 'world')).toEqual({ applied: true });
@@ -163,15 +163,15 @@ describe('results', () => {
 
 describe('bounds', () => {
   test('rejects requests beyond the in-flight limit immediately', async () => {
-    const { client, asked, told, refusal } = make(never);
+    const { client, asked, told, refusal } = setup(never);
     for (let request = 0; request < 8; request += 1) client.read(READ, ['x']).catch(() => undefined);
     const refused = await refusal(client.write(WRITE, [1, 2, 'x']));
-    expect(describeRingFault(refused)?.kind).toBe('busy');
+    expect(findCassandraFailure(refused)?.kind).toBe('busy');
     expect([refused.outcomeUnknown, asked.length, told]).toEqual([false, 8, ['busy']]);
   });
 
   test('limits cross-region requests to a quarter of the total', async () => {
-    const { client, asked, refusal } = make(never);
+    const { client, asked, refusal } = setup(never);
     client.decide(DECIDE, ['u', 'e'], 'world').catch(() => undefined);
     client.read(READ, ['x'], { confirmed: 'each-quorum' }).catch(() => undefined);
     await refusal(client.decide(DECIDE, ['u', 'e'], 'world'));
@@ -182,22 +182,22 @@ describe('bounds', () => {
   });
 
   test('frees the slot of a failed request', async () => {
-    const { client, asked } = make(failing(response(0x1100)), { requestsMax: 1 });
+    const { client, asked } = setup(failing(response(0x1100)), { requestsMax: 1 });
     for (let request = 0; request < 5; request += 1)
       await expect(client.write(WRITE, [1, 2, 'x'])).rejects.toThrow(StoreUnavailable);
     expect(asked).toHaveLength(5);
   });
 
   test('times out a hung request, which still counts as in flight', async () => {
-    const { client, refusal } = make(never, { requestsMax: 1, requestMsMax: 50 });
+    const { client, refusal } = setup(never, { requestsMax: 1, requestMsMax: 50 });
     const refused = await refusal(client.write(WRITE, [1, 2, 'x']));
-    expect([describeRingFault(refused)?.kind, refused.outcomeUnknown]).toEqual(['slow', true]);
-    expect(describeRingFault(await refusal(client.read(READ, ['x'])))?.kind).toBe('busy');
+    expect([findCassandraFailure(refused)?.kind, refused.outcomeUnknown]).toEqual(['slow', true]);
+    expect(findCassandraFailure(await refusal(client.read(READ, ['x'])))?.kind).toBe('busy');
   });
 
   test('close rejects new requests, drains the pending ones and shuts down the driver', async () => {
     const { promise, resolve } = Promise.withResolvers<readonly Record<string, unknown>[]>();
-    const { client, told, refusal } = make(() => promise);
+    const { client, told, refusal } = setup(() => promise);
     const reading = client.read(READ, ['x']);
     const closing = client.close();
     expect((await refusal(client.read(READ, ['x']))).message).toBe('the Cassandra client is closed');
@@ -237,9 +237,9 @@ describe('failures', () => {
     ['no node after one was lost', noNode({ '10.0.0.1:9042': socketClosed() }), 'unreachable', true],
     ['no node after one timed out', noNode({ '10.0.0.1:9042': late }), 'unreachable', true],
   ] as const)('%s: an LWT reports whether it may have been applied', async (_name, error, kind, outcomeUnknown) => {
-    const { client, told, refusal } = make(failing(error));
+    const { client, told, refusal } = setup(failing(error));
     const refused = await refusal(client.decide(DECIDE, ['u', 'e'], 'world'));
-    expect({ kind: describeRingFault(refused)?.kind, outcomeUnknown: refused.outcomeUnknown }).toEqual({
+    expect({ kind: findCassandraFailure(refused)?.kind, outcomeUnknown: refused.outcomeUnknown }).toEqual({
       kind,
       outcomeUnknown,
     });
@@ -249,32 +249,32 @@ describe('failures', () => {
   });
 
   test('a plain write has an unknown outcome after a timeout, but not after Unavailable', async () => {
-    const lacking = make(failing(response(0x1000, { consistencies: 6, required: 2, alive: 1 })));
+    const lacking = setup(failing(response(0x1000, { consistencies: 6, required: 2, alive: 1 })));
     expect((await lacking.refusal(lacking.client.write(WRITE, [1, 2, 'x']))).outcomeUnknown).toBe(false);
-    const timedOut = make(failing(response(0x1100, { consistencies: 6 })));
+    const timedOut = setup(failing(response(0x1100, { consistencies: 6 })));
     expect((await timedOut.refusal(timedOut.client.write(WRITE, [1, 2, 'x']))).outcomeUnknown).toBe(true);
   });
 
   test('a failed read never has an unknown outcome', async () => {
-    const { client, refusal } = make(failing(late));
+    const { client, refusal } = setup(failing(late));
     expect((await refusal(client.read(READ, ['x']))).outcomeUnknown).toBe(false);
   });
 
   test('retries a confirmation read once, and only after a closed connection', async () => {
     const lost = [socketClosed()];
-    const one = make(async () => {
+    const one = setup(async () => {
       const error = lost.pop();
       if (error !== undefined) throw error;
       return [{ uid: 'a' }];
     });
     expect(await one.client.read(READ, ['x'], { confirmed: 'serial' })).toEqual([{ uid: 'a' }]);
     expect(one.asked).toHaveLength(2);
-    const always = make(failing(socketClosed()));
+    const always = setup(failing(socketClosed()));
     await always.refusal(always.client.read(READ, ['x'], { confirmed: 'serial' }));
     expect(always.asked).toHaveLength(2);
-    const conditional = make(failing(socketClosed()));
+    const conditional = setup(failing(socketClosed()));
     await conditional.refusal(conditional.client.decide(DECIDE, ['u', 'e'], 'world'));
-    const timedOut = make(failing(response(0x1200, { consistencies: 8 })));
+    const timedOut = setup(failing(response(0x1200, { consistencies: 8 })));
     await timedOut.refusal(timedOut.client.read(READ, ['x'], { confirmed: 'serial' }));
     expect([conditional.asked.length, timedOut.asked.length]).toEqual([1, 1]);
   });
@@ -284,7 +284,7 @@ describe('failures', () => {
     ['an unknown table', response(0x2200)],
     ['a value of the wrong type', new TypeError('Not a valid bigint')],
   ])('rethrows %s as a programming error', async (_name, error) => {
-    const { client, told } = make(failing(error));
+    const { client, told } = setup(failing(error));
     await expect(client.read(READ, ['x'])).rejects.toBe(error);
     expect(told).toEqual([]);
   });

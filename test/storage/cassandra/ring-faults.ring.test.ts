@@ -4,13 +4,13 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import type { Confirmations } from '../../../app/storage/cassandra/confirmation.ts';
-import { describeRingFault } from '../../../app/storage/cassandra/errors.ts';
-import { openRing } from '../../../app/storage/cassandra/open-ring.ts';
-import type { RingClient } from '../../../app/storage/cassandra/ring-client.ts';
+import { findCassandraFailure } from '../../../app/storage/cassandra/errors.ts';
+import { connectCassandra } from '../../../app/storage/cassandra/open-ring.ts';
+import type { CassandraClient } from '../../../app/storage/cassandra/ring-client.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
-import { takeDiskForFull } from '../../../tools/prove/ring/management.ts';
-import type { Ring } from '../../../tools/prove/ring/ring.ts';
-import { RING_WAIT_MS_MAX, useRing } from '../../../tools/prove/ring/use-ring.ts';
+import { simulateFullDisk } from '../../../tools/prove/ring/management.ts';
+import type { TestCluster } from '../../../tools/prove/ring/ring.ts';
+import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../tools/prove/ring/use-ring.ts';
 import { createRandom } from '../../../tools/prove/workload/random.ts';
 import { describeRing } from '../../support/ring/describe-ring.ts';
 import { SEED } from '../../support/seed.ts';
@@ -19,10 +19,10 @@ import { SILENT } from '../../support/store-fixture.ts';
 const HERE = 'us-east-1';
 const THERE = 'us-west-2';
 /** Generous, because six Cassandra nodes and the tests share two cores. */
-const REQUEST_MS_MAX = 5000;
+const REQUEST_TIMEOUT_MS = 5000;
 /** Enough writes that every node coordinates some. */
 const WRITES_TO_ALL = 60;
-const TEST_MS_MAX = 600_000;
+const TEST_TIMEOUT_MS = 600_000;
 const REQUESTER = { clientAddress: '192.0.2.1' };
 
 const READ = 'SELECT uid FROM picl.sessions WHERE stored_id = ?';
@@ -35,39 +35,43 @@ const FENCE =
 const READ_FENCE = "SELECT fenced FROM picl.fences WHERE scope = 'all' AND region = ?";
 
 describeRing('the Cassandra client under faults', () => {
-  let ring: Ring;
-  let client: RingClient;
+  let cluster: TestCluster;
+  let client: CassandraClient;
   /** A client in the other region. */
-  let other: RingClient;
+  let other: CassandraClient;
   let confirmations: Confirmations;
-  let settings: ReturnType<Ring['settings']>;
+  let settings: ReturnType<TestCluster['settings']>;
 
   beforeAll(async () => {
-    ring = await useRing();
-    settings = { ...ring.settings(HERE, 'dbwriter'), CASSANDRA_REQUEST_MS_MAX: REQUEST_MS_MAX };
-    ({ client, confirmations } = await openRing({ settings, now: Date.now, log: SILENT }));
-    ({ client: other } = await openRing({ settings: ring.settings(THERE, 'dbwriter'), now: Date.now, log: SILENT }));
-  }, RING_WAIT_MS_MAX);
+    cluster = await useTestCluster();
+    settings = { ...cluster.settings(HERE, 'dbwriter'), CASSANDRA_REQUEST_MS_MAX: REQUEST_TIMEOUT_MS };
+    ({ client, confirmations } = await connectCassandra({ settings, now: Date.now, log: SILENT }));
+    ({ client: other } = await connectCassandra({
+      settings: cluster.settings(THERE, 'dbwriter'),
+      now: Date.now,
+      log: SILENT,
+    }));
+  }, CLUSTER_WAIT_TIMEOUT_MS);
   afterAll(async () => {
     await client?.close();
     await other?.close();
-    await ring?.close();
+    await cluster?.close();
   });
 
   const newId = () => randomBytes(8).toString('hex');
-  const nodesHere = () => ring.nodes.filter(({ dataCentre }) => dataCentre === HERE);
+  const nodesHere = () => cluster.nodes.filter(({ dataCentre }) => dataCentre === HERE);
   const writeAndRead = async () => {
     const id = newId();
     await client.write(WRITE, [id, 'a', client.timestamp()]);
     expect(await client.read(READ, [id])).toEqual([{ uid: 'a' }]);
   };
-  const refusalOf = async (asking: Promise<unknown>) => {
-    const error = await asking.then(
+  const failureOf = async (pending: Promise<unknown>) => {
+    const error = await pending.then(
       () => undefined,
       (thrown: unknown) => thrown,
     );
     expect(error).toBeInstanceOf(StoreUnavailable);
-    return { kind: describeRingFault(error)?.kind, outcomeUnknown: (error as StoreUnavailable).outcomeUnknown };
+    return { kind: findCassandraFailure(error)?.kind, outcomeUnknown: (error as StoreUnavailable).outcomeUnknown };
   };
   const until = async (holds: () => Promise<boolean>) => {
     while (!(await holds())) await wait(250);
@@ -79,21 +83,21 @@ describeRing('the Cassandra client under faults', () => {
       const [node] = nodesHere();
       if (node === undefined) throw new RangeError('no node');
       await writeAndRead();
-      await ring.freeze(node);
+      await cluster.freeze(node);
       try {
         for (let round = 0; round < 30; round += 1) await writeAndRead();
       } finally {
-        await ring.thaw(node);
+        await cluster.thaw(node);
       }
-      await ring.together();
+      await cluster.waitUntilAllUp();
     },
-    TEST_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
     'a full disk in any region makes writes unavailable until it has space again',
     async () => {
-      const full = ring.nodes.find(({ dataCentre }) => dataCentre === THERE);
+      const full = cluster.nodes.find(({ dataCentre }) => dataCentre === THERE);
       if (full === undefined) throw new RangeError('no node');
       // Nodes learn of the full disk at different times, and any of them may coordinate.
       const refused = async () => {
@@ -103,32 +107,32 @@ describeRing('the Cassandra client under faults', () => {
         });
         return (await Promise.allSettled(writes)).filter(({ status }) => status === 'rejected').length;
       };
-      await takeDiskForFull(full, true);
+      await simulateFullDisk(full, true);
       try {
         await until(async () => (await refused()) === WRITES_TO_ALL);
-        const refusal = await refusalOf(client.write(WRITE, [newId(), 'a', client.timestamp()]));
+        const refusal = await failureOf(client.write(WRITE, [newId(), 'a', client.timestamp()]));
         expect(refusal).toEqual({ kind: 'full', outcomeUnknown: false });
       } finally {
-        await takeDiskForFull(full, false);
+        await simulateFullDisk(full, false);
       }
       await until(async () => (await refused()) === 0);
     },
-    TEST_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
     'during a partition, local requests succeed and cross-region requests fail with the cause',
     async () => {
-      await ring.cut(HERE, THERE);
+      await cluster.cut(HERE, THERE);
       try {
         await writeAndRead();
-        const claimed = await refusalOf(client.decide(CLAIM, ['a', newId()], 'world'));
+        const claimed = await failureOf(client.decide(CLAIM, ['a', newId()], 'world'));
         expect(claimed.kind).toMatch(/^(other-region|slow)$/);
-        expect((await refusalOf(confirmations.rows(READ, ['none'], REQUESTER))).outcomeUnknown).toBe(false);
-        await refusalOf(confirmations.claims(READ_CLAIM, ['none'], REQUESTER));
+        expect((await failureOf(confirmations.rows(READ, ['none'], REQUESTER))).outcomeUnknown).toBe(false);
+        await failureOf(confirmations.claims(READ_CLAIM, ['none'], REQUESTER));
         // Once the nodes detect the partition, an LWT fails before it is proposed.
         await until(async () => {
-          const { kind, outcomeUnknown } = await refusalOf(client.decide(CLAIM, ['a', newId()], 'world'));
+          const { kind, outcomeUnknown } = await failureOf(client.decide(CLAIM, ['a', newId()], 'world'));
           return kind === 'other-region' && !outcomeUnknown;
         });
 
@@ -140,12 +144,12 @@ describeRing('the Cassandra client under faults', () => {
           ),
         );
         expect(await confirmations.claims(READ_CLAIM, ['none'], REQUESTER)).toEqual([]);
-        await refusalOf(client.decide(CLAIM, ['a', newId()], 'world'));
+        await failureOf(client.decide(CLAIM, ['a', newId()], 'world'));
       } finally {
-        await ring.heal(HERE, THERE);
+        await cluster.heal(HERE, THERE);
         await client.write(FENCE, [THERE, false, Date.now(), client.timestamp()]);
       }
-      await ring.together();
+      await cluster.waitUntilAllUp();
       // The fence and the unfence replicate late, so wait for the second.
       await until(() =>
         other.read(READ_FENCE, [THERE]).then(
@@ -155,7 +159,7 @@ describeRing('the Cassandra client under faults', () => {
       );
       expect(await client.decide(CLAIM, ['a', newId()], 'world')).toEqual({ applied: true });
     },
-    TEST_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
@@ -169,9 +173,9 @@ describeRing('the Cassandra client under faults', () => {
             () => true,
           ),
         );
-        expect(await refusalOf(client.read(READ, ['none']))).toEqual({ kind: 'fenced', outcomeUnknown: false });
-        expect(await refusalOf(client.write(WRITE, ['x', 'a', client.timestamp()]))).toMatchObject({ kind: 'fenced' });
-        expect(await refusalOf(client.decide(CLAIM, ['a', 'x'], 'world'))).toMatchObject({ kind: 'fenced' });
+        expect(await failureOf(client.read(READ, ['none']))).toEqual({ kind: 'fenced', outcomeUnknown: false });
+        expect(await failureOf(client.write(WRITE, ['x', 'a', client.timestamp()]))).toMatchObject({ kind: 'fenced' });
+        expect(await failureOf(client.decide(CLAIM, ['a', 'x'], 'world'))).toMatchObject({ kind: 'fenced' });
       } finally {
         await other.write(FENCE, [HERE, false, Date.now(), other.timestamp()]);
       }
@@ -183,7 +187,7 @@ describeRing('the Cassandra client under faults', () => {
       );
       await writeAndRead();
     },
-    TEST_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 
   test(
@@ -192,25 +196,27 @@ describeRing('the Cassandra client under faults', () => {
       const [first, second] = nodesHere();
       if (first === undefined || second === undefined) throw new RangeError('no node');
       const random = createRandom(SEED);
-      const asking = Array.from({ length: 100 }, () => wait(random.below(1000)).then(writeAndRead));
-      await ring.kill(first);
+      const pending = Array.from({ length: 100 }, () => wait(random.below(1000)).then(writeAndRead));
+      await cluster.kill(first);
       // A coordinator may time out waiting for the killed node. Requests may fail, but never return wrong data.
-      for (const asked of await Promise.allSettled(asking))
-        if (asked.status === 'rejected') expect(asked.reason).toBeInstanceOf(StoreUnavailable);
+      for (const result of await Promise.allSettled(pending))
+        if (result.status === 'rejected') expect(result.reason).toBeInstanceOf(StoreUnavailable);
       await until(async () => {
         const round = await Promise.allSettled(Array.from({ length: 30 }, writeAndRead));
         return round.every(({ status }) => status === 'fulfilled');
       });
       for (let round = 0; round < 30; round += 1) await writeAndRead();
-      await ring.kill(second);
-      await until(async () => (await refusalOf(client.read(READ, ['none']))).kind === 'half-up');
-      const opening = await openRing({ settings, now: Date.now, log: SILENT }).catch((thrown: unknown) => thrown);
-      const fault = describeRingFault(opening);
+      await cluster.kill(second);
+      await until(async () => (await failureOf(client.read(READ, ['none']))).kind === 'half-up');
+      const opening = await connectCassandra({ settings, now: Date.now, log: SILENT }).catch(
+        (thrown: unknown) => thrown,
+      );
+      const fault = findCassandraFailure(opening);
       expect(fault?.kind).toBe('half-up');
       expect(fault?.what).toContain(`${first.address} down`);
       expect(fault?.what).toContain(`${second.address} down`);
-      await Promise.all([ring.start(first), ring.start(second)]);
-      await ring.together();
+      await Promise.all([cluster.start(first), cluster.start(second)]);
+      await cluster.waitUntilAllUp();
       await until(() =>
         writeAndRead().then(
           () => true,
@@ -218,6 +224,6 @@ describeRing('the Cassandra client under faults', () => {
         ),
       );
     },
-    TEST_MS_MAX,
+    TEST_TIMEOUT_MS,
   );
 });

@@ -3,46 +3,46 @@
 import { randomBytes } from 'node:crypto';
 import { type Confirmations, createConfirmations } from '../../../app/storage/cassandra/confirmation.ts';
 import { createCassandraReader } from '../../../app/storage/cassandra/reader.ts';
-import type { RingClient } from '../../../app/storage/cassandra/ring-client.ts';
+import type { CassandraClient } from '../../../app/storage/cassandra/ring-client.ts';
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
 import { createCassandraStore } from '../../../app/storage/cassandra/store.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { Store } from '../../../app/storage/open.ts';
 import { SESSION_IDLE_MS, type StoreBacking } from '../../support/store-fixture.ts';
-import { simulatedRing } from './simulated-ring.ts';
+import { simulatedCassandra } from './simulated-ring.ts';
 
-const STEP_MS_MAX = 60_000;
+const OPERATION_TIMEOUT_MS = 60_000;
 const TWO_MINUTES_MS = 120_000;
 
 /** A real or simulated cluster. */
-interface StoreRing {
-  readonly client: RingClient;
+interface StoreCluster {
+  readonly client: CassandraClient;
 }
 
 /** Creates a simulated cluster whose events are readable immediately. */
-export function memoryRing(): StoreRing {
-  return { client: withFastClock(simulatedRing()) };
+export function memoryCluster(): StoreCluster {
+  return { client: withFastClock(simulatedCassandra()) };
 }
 
 /**
  * Advances the cluster's time by two minutes on each read of it, which skips the feed's visibility delay and pending
  * timeout.
  */
-export function withFastClock(client: RingClient): RingClient {
-  let looks = 0;
+export function withFastClock(client: CassandraClient): CassandraClient {
+  let reads = 0;
   return {
     ...client,
     read: async (cql, parameters, options) => {
       const rows = await client.read(cql, parameters, options);
       if (cql !== STATEMENTS.readTime) return rows;
-      looks += 1;
-      return rows.map(({ ms }) => ({ ms: Number(ms) + looks * TWO_MINUTES_MS }));
+      reads += 1;
+      return rows.map(({ ms }) => ({ ms: Number(ms) + reads * TWO_MINUTES_MS }));
     },
   };
 }
 
 /** Creates confirmations with limits too high to affect tests. */
-export function confirmationsOf(client: Pick<RingClient, 'read' | 'dataCentres'>): Confirmations {
+export function confirmationsOf(client: Pick<CassandraClient, 'read' | 'dataCentres'>): Confirmations {
   return createConfirmations({
     client,
     fences: { isFenced: () => false },
@@ -53,17 +53,17 @@ export function confirmationsOf(client: Pick<RingClient, 'read' | 'dataCentres'>
   });
 }
 
-interface RingStoreOptions {
+interface TestStoreOptions {
   /** Replaces the cluster's client, for example with a wrapper. */
-  readonly client?: RingClient;
+  readonly client?: CassandraClient;
   /** The region of the counters and events. @default a unique name */
   readonly region?: string;
   readonly now?: () => number;
   readonly stepMsMax?: number;
 }
 
-export function storeOver(ring: StoreRing, options: RingStoreOptions = {}) {
-  const { client = ring.client, region = newRegion(), now = Date.now, stepMsMax = STEP_MS_MAX } = options;
+export function storeOver(cluster: StoreCluster, options: TestStoreOptions = {}) {
+  const { client = cluster.client, region = newRegion(), now = Date.now, stepMsMax = OPERATION_TIMEOUT_MS } = options;
   const own = closable(client);
   const store: Store = createCassandraStore({
     client: own,
@@ -80,32 +80,32 @@ export function newRegion(): string {
   return `test-${randomBytes(8).toString('hex')}`;
 }
 
-export function backingOver(ring: StoreRing, options: RingStoreOptions = {}): StoreBacking {
-  const { store, close } = storeOver(ring, options);
-  const client = closable(options.client ?? ring.client);
+export function backingOver(cluster: StoreCluster, options: TestStoreOptions = {}): StoreBacking {
+  const { store, close } = storeOver(cluster, options);
+  const client = closable(options.client ?? cluster.client);
   const reader = createCassandraReader({ client, confirmations: confirmationsOf(client) });
   return { store, reader, close };
 }
 
 /** Wraps the shared client, so that closing one store does not affect other tests. */
-function closable(client: RingClient): RingClient {
+function closable(client: CassandraClient): CassandraClient {
   let isClosed = false;
-  const refuse = () => {
+  const throwIfClosed = () => {
     if (isClosed) throw new StoreUnavailable('the store is closed');
   };
   return {
     ...client,
-    read: async (...asked) => {
-      refuse();
-      return client.read(...asked);
+    read: async (...args) => {
+      throwIfClosed();
+      return client.read(...args);
     },
-    write: async (...asked) => {
-      refuse();
-      return client.write(...asked);
+    write: async (...args) => {
+      throwIfClosed();
+      return client.write(...args);
     },
-    decide: async (...asked) => {
-      refuse();
-      return client.decide(...asked);
+    decide: async (...args) => {
+      throwIfClosed();
+      return client.decide(...args);
     },
     close: async () => {
       isClosed = true;

@@ -30,9 +30,9 @@ beforeEach(async () => {
 });
 afterEach(() => rm(folder, { recursive: true }));
 
-const authority = (name: string) => `-----BEGIN CERTIFICATE-----\n${name}`;
+const caPem = (name: string) => `-----BEGIN CERTIFICATE-----\n${name}`;
 const write = (password: string, { file = 'webhead.json', by = 'first' } = {}) =>
-  writeFile(join(folder, file), JSON.stringify({ username: 'webhead', password, authorityPem: authority(by) }), {
+  writeFile(join(folder, file), JSON.stringify({ username: 'webhead', password, authorityPem: caPem(by) }), {
     mode: 0o600,
   });
 const writePrevious = (password: string) => write(password, { file: 'webhead.json.previous' });
@@ -109,10 +109,10 @@ test('reloads the CA after an untrusted certificate', async () => {
   await write('password');
   const login = await open();
   await write('password', { by: 'first and second' });
-  expect(login.authorities()).toBe(authority('first'));
+  expect(login.authorities()).toBe(caPem('first'));
   login.failed(NODE, UNTRUSTED);
   expect(await login.edition()).toBe(1);
-  expect(login.authorities()).toBe(authority('first and second'));
+  expect(login.authorities()).toBe(caPem('first and second'));
 });
 
 test('keeps the credentials and logs an error if the secret cannot be reloaded', async () => {

@@ -7,12 +7,12 @@ import { StoreUnavailable } from '../../../app/storage/errors.ts';
 const ADDRESS = '10.0.0.1';
 
 /** Simulates a one-node cluster whose first `late` reads time out. */
-function ringThatIsLate(late: number) {
+function slowCluster(late: number) {
   let time = 0;
-  let asked = 0;
+  let reads = 0;
   const read = async (cql: string) => {
-    asked += 1;
-    if (asked <= late) throw new StoreUnavailable('a ring node did not answer in time', { outcomeUnknown: true });
+    reads += 1;
+    if (reads <= late) throw new StoreUnavailable('a ring node did not answer in time', { outcomeUnknown: true });
     return cql.includes('system.local') ? [{ address: ADDRESS, schema_version: 'one' }] : [];
   };
   const sleep = async (milliseconds: number) => {
@@ -22,12 +22,12 @@ function ringThatIsLate(late: number) {
 }
 
 test('retries after a timeout', async () => {
-  const { client, parts } = ringThatIsLate(3);
+  const { client, parts } = slowCluster(3);
   await expect(awaitAgreement(client, parts)).resolves.toBeUndefined();
 });
 
 test('fails with the last error if the node never responds', async () => {
-  const { client, parts } = ringThatIsLate(Number.POSITIVE_INFINITY);
+  const { client, parts } = slowCluster(Number.POSITIVE_INFINITY);
   await expect(awaitAgreement(client, parts)).rejects.toThrow(SchemaDisagreement);
   await expect(awaitAgreement(client, parts)).rejects.toThrow('a ring node did not answer in time');
 });

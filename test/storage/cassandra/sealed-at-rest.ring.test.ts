@@ -4,23 +4,23 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { takeSnapshot } from '../../../tools/prove/ring/management.ts';
-import type { RingNode } from '../../../tools/prove/ring/plan.ts';
+import type { TestNode } from '../../../tools/prove/ring/plan.ts';
 import { describeRing } from '../../support/ring/describe-ring.ts';
-import { readTableFile } from '../../support/ring/table-file.ts';
+import { readSstable } from '../../support/ring/table-file.ts';
 import { openStoreFixture } from '../../support/store-fixture.ts';
-import { liveWholeLife, secretsIn } from '../../support/whole-life.ts';
+import { runAccountLifecycle, secretsIn } from '../../support/whole-life.ts';
 import { backingOver } from './ring-store.ts';
-import { useSharedRing } from './shared-ring.ts';
+import { useSharedCluster } from './shared-ring.ts';
 
 /** The system table that holds Paxos proposals. */
 const PROPOSALS = { keyspace: 'system', table: 'paxos' };
-const DUMP_MS_MAX = 300_000;
+const DUMP_TIMEOUT_MS = 300_000;
 
 describeRing("a snapshot of a Cassandra node's disk", () => {
-  const shared = useSharedRing();
+  const shared = useSharedCluster();
 
   /** Reads the node's decompressed SSTables, commit logs and hints. */
-  const dumpOf = async (node: RingNode) => {
+  const dumpOf = async (node: TestNode) => {
     const folder = shared.ring.folderOf(node);
     // Read the logs first, because the snapshot's flush lets Cassandra discard them.
     const logs = await readLogs(folder);
@@ -31,7 +31,7 @@ describeRing("a snapshot of a Cassandra node's disk", () => {
     );
     const files = await readdir(folder, { recursive: true });
     const tables = files.filter((file) => ofOurs.test(`/${file}`)).map((file) => join(folder, file));
-    return { tables, unpacked: Buffer.concat(await Promise.all(tables.map(readTableFile))), logs };
+    return { tables, unpacked: Buffer.concat(await Promise.all(tables.map(readSstable))), logs };
   };
 
   test(
@@ -39,7 +39,7 @@ describeRing("a snapshot of a Cassandra node's disk", () => {
     async () => {
       const fixture = await openStoreFixture({ backing: backingOver(shared) });
       const email = `Somebody-${Date.now()}@Example.org`;
-      const { secrets, uid } = await liveWholeLife(fixture, email);
+      const { secrets, uid } = await runAccountLifecycle(fixture, email);
       expect(secrets.size).toBeGreaterThan(40);
       const [node] = shared.ring.nodes;
       if (node === undefined) throw new Error('the cluster has no nodes');
@@ -47,15 +47,15 @@ describeRing("a snapshot of a Cassandra node's disk", () => {
       for (const table of ['accounts', 'sessions', 'one_time_tokens', 'paxos'])
         expect(tables.filter((file) => file.includes(`/${table}-`))).not.toEqual([]);
       // Positive control: plaintext values must be found, which shows that decompression and matching work.
-      const byRight = new Map([
+      const plaintext = new Map([
         ['e-mail', Buffer.from(email)],
         ['uid', Buffer.from(uid)],
       ]);
-      expect(secretsIn(unpacked, byRight)).toEqual(['e-mail', 'uid']);
+      expect(secretsIn(unpacked, plaintext)).toEqual(['e-mail', 'uid']);
       expect(secretsIn(Buffer.concat([unpacked, ...logs]), secrets)).toEqual([]);
       await fixture.close();
     },
-    DUMP_MS_MAX,
+    DUMP_TIMEOUT_MS,
   );
 });
 

@@ -6,12 +6,12 @@ import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { AccountStore } from '../../../app/storage/ports.ts';
 import type { SealedAccountRecord, SessionRecord } from '../../../app/storage/records.ts';
 import type { StatementName } from '../../support/recording-client.ts';
-import { accountOf, BIRTH, deviceOf, freshRecords, passwordOf, sessionOf } from '../records.ts';
-import { behindClient, faultyClient } from './faulty-client.ts';
-import { memoryRing, storeOver } from './ring-store.ts';
+import { accountOf, CREATED_AT, deviceOf, freshRecords, passwordOf, sessionOf } from '../records.ts';
+import { faultyClient, laggingClient } from './faulty-client.ts';
+import { memoryCluster, storeOver } from './ring-store.ts';
 
 describe('session and device attachment', () => {
-  const ring = memoryRing();
+  const cluster = memoryCluster();
 
   let store: AccountStore;
   let account: SealedAccountRecord;
@@ -20,32 +20,32 @@ describe('session and device attachment', () => {
   beforeEach(async () => {
     freshRecords();
     now = Date.now();
-    ({ store } = storeOver(ring, { now: () => now }));
+    ({ store } = storeOver(cluster, { now: () => now }));
     account = accountOf(1);
     await store.createAccount(account, { replacesUid: undefined, events: [] });
     session = await createSession(1);
   });
 
   async function createSession(number: number): Promise<SessionRecord> {
-    const born = sessionOf(number, account);
-    await store.createSession(born, { normalizedEmail: account.normalizedEmail, events: [] });
-    return born;
+    const created = sessionOf(number, account);
+    await store.createSession(created, { normalizedEmail: account.normalizedEmail, events: [] });
+    return created;
   }
 
   /** Starts a registration that fails at the given statement. */
-  async function registerHalf(number: number, statement: StatementName): Promise<void> {
-    const client = faultyClient(ring.client, { [statement]: ['refused'] });
-    const { store: dying } = storeOver(ring, { client, now: () => now });
+  async function registerAndCrash(number: number, statement: StatementName): Promise<void> {
+    const client = faultyClient(cluster.client, { [statement]: ['refused'] });
+    const { store: dying } = storeOver(cluster, { client, now: () => now });
     await expect(dying.registerDevice(deviceOf(number, session))).rejects.toThrow(StoreUnavailable);
   }
 
   const names = async () => (await store.devicesOf(account)).map(({ device }) => device.name);
-  const die = { deadAt: BIRTH + 1 };
+  const revocation = { deadAt: CREATED_AT + 1 };
 
   test.each([['writeDevice'], ['pointSession']] as const)(
     'takes over a claim ten seconds after its writer crashed before %s',
     async (statement) => {
-      await registerHalf(1, statement);
+      await registerAndCrash(1, statement);
       const held = { outcome: 'session-has-device', deviceId: deviceOf(1, session).id };
       now += 9000;
       expect(await store.registerDevice(deviceOf(2, session))).toEqual(held);
@@ -56,11 +56,11 @@ describe('session and device attachment', () => {
   );
 
   test('lets exactly one concurrent writer take over an abandoned claim', async () => {
-    await registerHalf(0, 'writeDevice');
+    await registerAndCrash(0, 'writeDevice');
     now += 10_001;
-    const answers = await Promise.all([1, 2, 3, 4, 5].map((number) => store.registerDevice(deviceOf(number, session))));
-    expect(answers.filter(({ outcome }) => outcome === 'registered')).toHaveLength(1);
-    expect(answers.filter(({ outcome }) => outcome === 'session-has-device')).toHaveLength(4);
+    const results = await Promise.all([1, 2, 3, 4, 5].map((number) => store.registerDevice(deviceOf(number, session))));
+    expect(results.filter(({ outcome }) => outcome === 'registered')).toHaveLength(1);
+    expect(results.filter(({ outcome }) => outcome === 'session-has-device')).toHaveLength(4);
     expect(await names()).toHaveLength(1);
   });
 
@@ -69,8 +69,8 @@ describe('session and device attachment', () => {
     async (behind) => {
       await store.registerDevice(deviceOf(1, session));
       now += 3_600_000;
-      const client = behindClient(ring.client, ['readDeviceDeaths', behind]);
-      const { store: other } = storeOver(ring, { client, now: () => now });
+      const client = laggingClient(cluster.client, ['readDeviceDeaths', behind]);
+      const { store: other } = storeOver(cluster, { client, now: () => now });
       expect(await other.registerDevice(deviceOf(2, session))).toEqual({
         outcome: 'session-has-device',
         deviceId: deviceOf(1, session).id,
@@ -81,28 +81,28 @@ describe('session and device attachment', () => {
   test('destroys a device exactly once even if its session_devices row is missing', async () => {
     const device = deviceOf(1, session);
     await store.registerDevice(device);
-    await ring.client.decide(
+    await cluster.client.decide(
       'DELETE FROM picl.session_devices WHERE session_stored_id = ? IF EXISTS',
       [session.storedId],
       'region',
     );
     expect(await store.registerDevice(deviceOf(2, session))).toMatchObject({ outcome: 'session-has-device' });
-    const answers = await Promise.all([1, 2, 3].map(() => store.killDevice(device, die)));
-    expect(answers.sort()).toEqual(['destroyed', 'unknown-device', 'unknown-device']);
+    const results = await Promise.all([1, 2, 3].map(() => store.killDevice(device, revocation)));
+    expect(results.sort()).toEqual(['destroyed', 'unknown-device', 'unknown-device']);
   });
 
   test('rejects a new device on a session whose device was destroyed', async () => {
     const device = deviceOf(1, session);
     await store.registerDevice(device);
-    const before = await ring.client.read(STATEMENTS.readSessionWithTimes, [session.storedId]);
-    await store.killDevice(device, die);
+    const before = await cluster.client.read(STATEMENTS.readSessionWithTimes, [session.storedId]);
+    await store.killDevice(device, revocation);
     // This writer has not seen the revocation.
     const client = {
-      ...ring.client,
-      read: async (...asked: Parameters<typeof ring.client.read>) =>
-        asked[0] === STATEMENTS.readSessionWithTimes ? before : ring.client.read(...asked),
+      ...cluster.client,
+      read: async (...args: Parameters<typeof cluster.client.read>) =>
+        args[0] === STATEMENTS.readSessionWithTimes ? before : cluster.client.read(...args),
     };
-    const { store: late } = storeOver(ring, { client });
+    const { store: late } = storeOver(cluster, { client });
     expect(await late.registerDevice(deviceOf(2, session))).toEqual({ outcome: 'dead-session' });
     expect(await names()).toEqual([]);
   });
@@ -111,8 +111,8 @@ describe('session and device attachment', () => {
     const device = deviceOf(1, session);
     await store.registerDevice(device);
     const second = await createSession(2);
-    const client = faultyClient(ring.client, { readAttachment: ['refused'] });
-    const { store: dying } = storeOver(ring, { client, now: () => now });
+    const client = faultyClient(cluster.client, { readAttachment: ['refused'] });
+    const { store: dying } = storeOver(cluster, { client, now: () => now });
     const { uid, id } = device;
     const moving = dying.updateDevice({ uid, id, sessionStoredId: second.storedId, name: 'moved' });
     await expect(moving).rejects.toMatchObject({ name: 'StoreUnavailable', outcomeUnknown: true });
@@ -124,12 +124,12 @@ describe('session and device attachment', () => {
 
   /** Creates a store whose local copy of one row is frozen. Confirmation reads and LWTs are unaffected. */
   async function storeBehind(statement: StatementName, ...keys: readonly string[]): Promise<AccountStore> {
-    const before = await ring.client.read(STATEMENTS[statement], keys);
-    const read: typeof ring.client.read = async (cql, parameters, options) =>
+    const before = await cluster.client.read(STATEMENTS[statement], keys);
+    const read: typeof cluster.client.read = async (cql, parameters, options) =>
       cql === STATEMENTS[statement] && options?.confirmed === undefined
         ? before
-        : ring.client.read(cql, parameters, options);
-    return storeOver(ring, { client: { ...ring.client, read } }).store;
+        : cluster.client.read(cql, parameters, options);
+    return storeOver(cluster, { client: { ...cluster.client, read } }).store;
   }
 
   test('updates and destroys a device although its session row is stale', async () => {
@@ -138,7 +138,7 @@ describe('session and device attachment', () => {
     await store.registerDevice(device);
     expect(await behind.updateDevice({ ...device, name: 'changed' })).toEqual({ outcome: 'updated' });
     expect(await names()).toEqual(['changed']);
-    expect(await behind.killDevice(device, die)).toBe('destroyed');
+    expect(await behind.killDevice(device, revocation)).toBe('destroyed');
   });
 
   test('updates a moved device although its own row is stale', async () => {
@@ -154,23 +154,23 @@ describe('session and device attachment', () => {
   test('during a partition, reports a destroyed device as unknown and a missing one as unavailable', async () => {
     const device = deviceOf(1, session);
     await store.registerDevice(device);
-    await store.killDevice(device, die);
-    const read: typeof ring.client.read = async (cql, parameters, options) => {
+    await store.killDevice(device, revocation);
+    const read: typeof cluster.client.read = async (cql, parameters, options) => {
       if (options?.confirmed !== undefined) throw new StoreUnavailable('cut');
-      return ring.client.read(cql, parameters, options);
+      return cluster.client.read(cql, parameters, options);
     };
-    const { store: cut } = storeOver(ring, { client: { ...ring.client, read } });
-    expect(await cut.killDevice(device, die)).toBe('unknown-device');
-    await expect(cut.killDevice(deviceOf(2, session), die)).rejects.toThrow(StoreUnavailable);
+    const { store: cut } = storeOver(cluster, { client: { ...cluster.client, read } });
+    expect(await cut.killDevice(device, revocation)).toBe('unknown-device');
+    await expect(cut.killDevice(deviceOf(2, session), revocation)).rejects.toThrow(StoreUnavailable);
   });
 
   test('ignores devices of an older generation', async () => {
     const device = deviceOf(1, session);
     await store.registerDevice(device);
-    const password = passwordOf(1, BIRTH + 1);
-    await store.setPassword(account, { seenGeneration: BIRTH, password, events: [] });
+    const password = passwordOf(1, CREATED_AT + 1);
+    await store.setPassword(account, { seenGeneration: CREATED_AT, password, events: [] });
     expect(await names()).toEqual([]);
-    expect(await store.killDevice(device, die)).toBe('unknown-device');
+    expect(await store.killDevice(device, revocation)).toBe('unknown-device');
     expect(await store.updateDevice({ ...device, name: 'changed' })).toEqual({ outcome: 'unknown-device' });
   });
 
@@ -178,10 +178,10 @@ describe('session and device attachment', () => {
     for (const number of [1, 2]) {
       const device = deviceOf(number, await createSession(10 + number));
       await store.registerDevice(device);
-      await store.killDevice(device, die);
+      await store.killDevice(device, revocation);
     }
     await store.registerDevice(deviceOf(3, session));
-    const rows = await ring.client.read(STATEMENTS.readDevices, [account.uid]);
+    const rows = await cluster.client.read(STATEMENTS.readDevices, [account.uid]);
     expect(rows.map((row) => row['name'])).toEqual(['device 3']);
   });
 });

@@ -4,8 +4,8 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import type { CommandInput } from '../../../app/storage/commands/table.ts';
 import { type RecordingClient, recordingClient } from '../../support/recording-client.ts';
 import { CONTEXT, openStoreFixture, type StoreFixture, stretched } from '../../support/store-fixture.ts';
-import { behindClient } from './faulty-client.ts';
-import { backingOver, memoryRing } from './ring-store.ts';
+import { laggingClient } from './faulty-client.ts';
+import { backingOver, memoryCluster } from './ring-store.ts';
 
 const EMAIL = 'new@example.org';
 const MINUTE_MS = 60_000;
@@ -16,10 +16,10 @@ describe('a sign-up', () => {
   let there: StoreFixture;
   let here: StoreFixture;
   beforeEach(async () => {
-    const ring = memoryRing();
-    recording = recordingClient(behindClient(ring.client, ['readAccount']));
-    there = await openStoreFixture({ backing: backingOver(ring) });
-    here = await openStoreFixture({ backing: backingOver(ring, { client: recording.client }) });
+    const cluster = memoryCluster();
+    recording = recordingClient(laggingClient(cluster.client, ['readAccount']));
+    there = await openStoreFixture({ backing: backingOver(cluster) });
+    here = await openStoreFixture({ backing: backingOver(cluster, { client: recording.client }) });
   });
   afterEach(() => Promise.all([there.close(), here.close()]));
 
@@ -29,11 +29,11 @@ describe('a sign-up', () => {
     return writer.createAccount({ ...input, ...changes });
   };
   const ownerOf = (email: string) => there.reader.accountByEmail(email, CONTEXT);
-  const askedEverywhere = () => recording.take().filter(({ how }) => how === 'confirmed-read').length;
+  const countConfirmations = () => recording.take().filter(({ how }) => how === 'confirmed-read').length;
 
   test('with a new email needs no confirmation read', async () => {
     expect((await signUp(here)).outcome).toBe('created');
-    expect(askedEverywhere()).toBe(0);
+    expect(countConfirmations()).toBe(0);
   });
 
   test('replaces an unverified account that has not replicated yet', async () => {
@@ -42,7 +42,7 @@ describe('a sign-up', () => {
     here.clock.now += 1001;
     const created = await signUp(here);
     expect(created).toMatchObject({ outcome: 'created', uid: (await ownerOf(EMAIL))?.uid });
-    expect(askedEverywhere()).toBeGreaterThan(0);
+    expect(countConfirmations()).toBeGreaterThan(0);
   });
 
   test('is rejected for a verified account that has not replicated yet', async () => {

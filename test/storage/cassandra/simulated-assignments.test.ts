@@ -4,19 +4,19 @@ import { describe, expect, jest, test } from '@jest/globals';
 import type { AssignmentStore } from '../../../app/storage/assignment-ports.ts';
 import { createCassandraAssignmentReader } from '../../../app/storage/cassandra/assignments/reader.ts';
 import { ASSIGNMENT_STATEMENTS } from '../../../app/storage/cassandra/assignments/statements.ts';
-import type { RingClient } from '../../../app/storage/cassandra/ring-client.ts';
+import type { CassandraClient } from '../../../app/storage/cassandra/ring-client.ts';
 import { createCassandraStore } from '../../../app/storage/cassandra/store.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { describeAssignments } from '../assignment-conformance.ts';
 import { confirmationsOf } from './ring-store.ts';
-import { simulatedRing } from './simulated-ring.ts';
+import { simulatedCassandra } from './simulated-ring.ts';
 
-const client = simulatedRing();
+const client = simulatedCassandra();
 
-const openStore = (ring: RingClient, now = Date.now) =>
+const openStore = (cluster: CassandraClient, now = Date.now) =>
   createCassandraStore({
-    client: ring,
-    confirmations: confirmationsOf(ring),
+    client: cluster,
+    confirmations: confirmationsOf(cluster),
     region: 'simulated',
     now,
     sessionIdleMs: 1000,
@@ -67,12 +67,12 @@ test('a stale node list does not unassign the users of a new node', async () => 
 });
 
 test('a burst of first sign-ins reserves slots and uids in a few LWTs', async () => {
-  const asked = new Map<string, number>();
-  const counting: RingClient = {
+  const lwtCounts = new Map<string, number>();
+  const counting: CassandraClient = {
     ...client,
     decide: (cql, ...others) => {
       const table = /UPDATE (\S+)/.exec(cql)?.[1] ?? '';
-      asked.set(table, (asked.get(table) ?? 0) + 1);
+      lwtCounts.set(table, (lwtCounts.get(table) ?? 0) + 1);
       return client.decide(cql, ...others);
     },
   };
@@ -85,12 +85,12 @@ test('a burst of first sign-ins reserves slots and uids in a few LWTs', async ()
     store.assignUser({ service, email: `burst${number}@accounts.example` }, { seen: undefined, claims });
   const outcomes = await Promise.all(Array.from({ length: 200 }, (_, number) => signIn(number)));
   expect(outcomes.filter(({ outcome }) => outcome !== 'assigned')).toEqual([]);
-  expect(asked.get('picl_claims.numbers')).toBeLessThan(10);
+  expect(lwtCounts.get('picl_claims.numbers')).toBeLessThan(10);
 });
 
 test("a recount never understates a node's load while slots are reserved", async () => {
-  const ring = simulatedRing();
-  const [first, second] = [openStore(ring), openStore(ring)];
+  const cluster = simulatedCassandra();
+  const [first, second] = [openStore(cluster), openStore(cluster)];
   const [service, node] = ['sync-1.5', 'https://node.example.org'];
   await first.addNode(service, { node, capacity: 1000 });
   const claims = { generation: 1n, keysChangedAt: 1n, clientState: 'aa' };
@@ -119,7 +119,7 @@ describe('an assignment whose response was lost', () => {
   const user = { service, email: 'somebody@accounts.example' };
   const claims = { generation: 1n, keysChangedAt: 1n, clientState: 'aa' };
   const HOUR_MS = 3_600_000;
-  interface Trouble {
+  interface FaultControls {
     /** Applies the LWT. */
     make(): Promise<unknown>;
     /** Moves the clock past the deadline, so that the outcome cannot be read back. */
@@ -127,20 +127,20 @@ describe('an assignment whose response was lost', () => {
     readonly store: AssignmentStore;
   }
   /** Assigns one user through a client that loses the LWT's response. */
-  const assignedIn = async (meet: (trouble: Trouble) => Promise<void>) => {
-    const ring = simulatedRing();
-    const store = openStore(ring);
+  const assignedIn = async (inject: (trouble: FaultControls) => Promise<void>) => {
+    const cluster = simulatedCassandra();
+    const store = openStore(cluster);
     await store.addNode(service, { node, capacity: 10 });
-    const troubled: RingClient = {
-      ...ring,
+    const faulty: CassandraClient = {
+      ...cluster,
       decide: async (cql, ...others) => {
-        if (cql !== ASSIGNMENT_STATEMENTS.createAssignment) return ring.decide(cql, ...others);
-        await meet({ make: () => ring.decide(cql, ...others), endStep: () => (at += HOUR_MS), store });
+        if (cql !== ASSIGNMENT_STATEMENTS.createAssignment) return cluster.decide(cql, ...others);
+        await inject({ make: () => cluster.decide(cql, ...others), endStep: () => (at += HOUR_MS), store });
         throw new StoreUnavailable('no answer', { outcomeUnknown: true });
       },
     };
     let at = Date.now();
-    const writer = openStore(troubled, () => at);
+    const writer = openStore(faulty, () => at);
     const ending = await writer.assignUser(user, { seen: undefined, claims }).then(
       ({ outcome }) => outcome,
       () => 'unknown',
@@ -191,7 +191,7 @@ describe('an assignment whose response was lost', () => {
 
 test('does not reuse uids after the cluster has lost its data', async () => {
   const uidAt = async (at: number) => {
-    const store = openStore(simulatedRing(), () => at);
+    const store = openStore(simulatedCassandra(), () => at);
     const [service, node] = ['sync-1.5', 'https://node.example.org'];
     await store.addNode(service, { node, capacity: 10 });
     const claims = { generation: 1n, keysChangedAt: 1n, clientState: 'aa' };

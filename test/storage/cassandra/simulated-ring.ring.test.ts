@@ -2,18 +2,18 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { expect, test } from '@jest/globals';
-import { eachOf } from '../../../app/platform/each-of.ts';
-import type { RingClient } from '../../../app/storage/cassandra/ring-client.ts';
+import { forEachConcurrent } from '../../../app/platform/each-of.ts';
+import type { CassandraClient } from '../../../app/storage/cassandra/ring-client.ts';
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
 import { createRandom } from '../../../tools/prove/workload/random.ts';
 import { withRetries } from '../../../tools/prove/workload/with-retries.ts';
 import { describeRing } from '../../support/ring/describe-ring.ts';
 import { SEED } from '../../support/seed.ts';
-import { expectAsModel } from '../model-walk.ts';
+import { expectMatchesModel } from '../model-walk.ts';
 import { accountOf, freshRecords, hexOf } from '../records.ts';
 import { storeOver, withFastClock } from './ring-store.ts';
-import { useSharedRing } from './shared-ring.ts';
-import { simulatedRing } from './simulated-ring.ts';
+import { useSharedCluster } from './shared-ring.ts';
+import { simulatedCassandra } from './simulated-ring.ts';
 import { WALKED_TABLES, walkStatements } from './statement-walk.ts';
 import { twinClient } from './twin-client.ts';
 
@@ -26,28 +26,31 @@ const SECONDS_LEFT = 2;
 const PAGE = 100;
 
 describeRing('real and simulated Cassandra', () => {
-  const ring = useSharedRing();
+  const cluster = useSharedCluster();
 
   test.each([SEED, SEED + 1000])('return the same results for random statement sequences: seed %d', async (seed) => {
-    await eachOf(WALKED_TABLES.entries(), { atOnce: TABLES_AT_ONCE }, async ([index, table]) => {
+    await forEachConcurrent(WALKED_TABLES.entries(), { atOnce: TABLES_AT_ONCE }, async ([index, table]) => {
       const random = createRandom(seed + index);
-      await withRetries(() => walkStatements([ring.client, simulatedRing()], { table, steps: STEPS, random }), {
+      await withRetries(() => walkStatements([cluster.client, simulatedCassandra()], { table, steps: STEPS, random }), {
         triesMax: TRIES_MAX,
       });
     });
   });
 
   test('return the same results during the model-based store test', () =>
-    expectAsModel(() => storeOver({ client: withFastClock(twinClient(ring.client, simulatedRing())) }).store, {
-      runs: MODEL_RUNS,
-    }));
+    expectMatchesModel(
+      () => storeOver({ client: withFastClock(twinClient(cluster.client, simulatedCassandra())) }).store,
+      {
+        runs: MODEL_RUNS,
+      },
+    ));
 
-  const rings = (): readonly RingClient[] => [ring.client, simulatedRing()];
+  const clients = (): readonly CassandraClient[] => [cluster.client, simulatedCassandra()];
 
   test('expire rows by TTL', async () => {
     freshRecords();
     const uid = hexOf(0xa0, 1, 16);
-    for (const client of rings()) {
+    for (const client of clients()) {
       const read = () => client.read(STATEMENTS.readEntry, [uid]);
       await client.write(STATEMENTS.writeEntry, [uid, 'ends', client.timestamp(), SECONDS_LEFT]);
       expect(await read()).toMatchObject([{ normalized_email: 'ends' }]);
@@ -59,7 +62,7 @@ describeRing('real and simulated Cassandra', () => {
   test('return each account once in a paged scan', async () => {
     freshRecords();
     const accounts = [1, 2, 3].map((number) => accountOf(number));
-    for (const client of rings()) {
+    for (const client of clients()) {
       const { store } = storeOver({ client });
       for (const account of accounts) await store.createAccount(account, { replacesUid: undefined, events: [] });
       const found: unknown[] = [];

@@ -11,13 +11,13 @@ import { createRandom } from '../../../tools/prove/workload/random.ts';
 import { openStoreFixture } from '../../support/store-fixture.ts';
 import { describeStoreConformance } from '../conformance.ts';
 import { describeDeviceCommands } from '../device-command-conformance.ts';
-import { describeMailSteps } from '../mail-conformance.ts';
-import { expectAsModel } from '../model-walk.ts';
-import { BIRTH, hexOf } from '../records.ts';
-import { describeAccountSteps } from '../store-conformance.ts';
-import { describeOtherSteps, describeTokenSteps } from '../token-conformance.ts';
-import { backingOver, memoryRing, storeOver } from './ring-store.ts';
-import { simulatedRing } from './simulated-ring.ts';
+import { describeMailOperations } from '../mail-conformance.ts';
+import { expectMatchesModel } from '../model-walk.ts';
+import { CREATED_AT, hexOf } from '../records.ts';
+import { describeAccountOperations } from '../store-conformance.ts';
+import { describeLimitsAndEvents, describeTokenOperations } from '../token-conformance.ts';
+import { backingOver, memoryCluster, storeOver } from './ring-store.ts';
+import { simulatedCassandra } from './simulated-ring.ts';
 import { NOT_WALKED, WALKED_TABLES, walkStatements } from './statement-walk.ts';
 
 const DAY_MS = 86_400_000;
@@ -25,19 +25,19 @@ const MODEL_RUNS = 300;
 const WALKS = 30;
 const WALK_STEPS = 50;
 
-const openStore = async () => storeOver(memoryRing());
+const openStore = async () => storeOver(memoryCluster());
 
-describeAccountSteps('simulated Cassandra', openStore);
-describeTokenSteps('simulated Cassandra', openStore);
-describeOtherSteps('simulated Cassandra', openStore);
-describeMailSteps('simulated Cassandra', openStore);
-const openFixture = (remote: boolean) => () => openStoreFixture({ backing: backingOver(memoryRing()), remote });
+describeAccountOperations('simulated Cassandra', openStore);
+describeTokenOperations('simulated Cassandra', openStore);
+describeLimitsAndEvents('simulated Cassandra', openStore);
+describeMailOperations('simulated Cassandra', openStore);
+const openFixture = (remote: boolean) => () => openStoreFixture({ backing: backingOver(memoryCluster()), remote });
 describeStoreConformance('simulated Cassandra behind a dbwriter', openFixture(true));
 describeDeviceCommands('simulated Cassandra', openFixture(false));
 
 test('unacknowledged device messages expire after 30 days, which frees the queue', async () => {
-  let now = BIRTH;
-  const { store } = storeOver({ client: simulatedRing({ now: () => now }) });
+  let now = CREATED_AT;
+  const { store } = storeOver({ client: simulatedCassandra({ now: () => now }) });
   const device = { uid: hexOf(0xa0, 1, 16), id: hexOf(0xd0, 1, 16) };
   const message = { uid: device.uid, deviceId: device.id, command: 'open', payload: '{}', sender: null };
   const fill = async () => {
@@ -57,16 +57,16 @@ test('unacknowledged device messages expire after 30 days, which frees the queue
 });
 
 test('the store matches the reference model', () =>
-  expectAsModel(() => storeOver(memoryRing()).store, { runs: MODEL_RUNS }));
+  expectMatchesModel(() => storeOver(memoryCluster()).store, { runs: MODEL_RUNS }));
 
 test('the differential test covers every statement, with conditions met and unmet', async () => {
   const seen = new Set<string>();
   const random = createRandom(1);
   for (let walk = 0; walk < WALKS; walk += 1) {
-    const rings = [simulatedRing(), simulatedRing()] as const;
+    const clients = [simulatedCassandra(), simulatedCassandra()] as const;
     for (const table of WALKED_TABLES) {
       const took = (name: string, applied = true) => seen.add(`${name} ${applied}`);
-      await walkStatements(rings, { table, steps: WALK_STEPS, random, took });
+      await walkStatements(clients, { table, steps: WALK_STEPS, random, took });
     }
   }
   const all = Object.entries<string>({ ...STATEMENTS, ...ASSIGNMENT_STATEMENTS });

@@ -1,7 +1,7 @@
 /** An in-memory Cassandra simulator. It executes the store's CQL, with a timestamp and TTL per cell. */
 
 import { createMicrosecondClock } from '../../../app/storage/cassandra/clock.ts';
-import type { Decided, RingClient, Row, Value, Values } from '../../../app/storage/cassandra/ring-client.ts';
+import type { CassandraClient, LwtResult, Row, Value, Values } from '../../../app/storage/cassandra/ring-client.ts';
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
 import {
   namedIn,
@@ -36,7 +36,7 @@ interface Partition {
 const MARKER = ' inserted';
 
 /** Creates a client for an empty simulated cluster, without latency or replication lag. */
-export function simulatedRing({ now = Date.now }: { readonly now?: () => number } = {}): RingClient {
+export function simulatedCassandra({ now = Date.now }: { readonly now?: () => number } = {}): CassandraClient {
   const tables = new Map([...TABLES.keys()].map((name) => [name, new Map<string, Partition>()]));
   const timestamp = createMicrosecondClock({ now });
   const second = () => Math.floor(now() / 1000);
@@ -46,7 +46,7 @@ export function simulatedRing({ now = Date.now }: { readonly now?: () => number 
     return cell !== undefined && cell.timestamp > removedAt && cell.endsAt > second() ? cell : undefined;
   };
   const found = (row: StoredRow, column: string): Value => row.key[column] ?? cellOf(row, column)?.value ?? null;
-  const isThere = (row: StoredRow) => [...row.cells.keys()].some((column) => cellOf(row, column) !== undefined);
+  const exists = (row: StoredRow) => [...row.cells.keys()].some((column) => cellOf(row, column) !== undefined);
 
   /** Returns a partition, creating it if necessary. */
   const partitionOf = (name: string, key: Row): Partition => {
@@ -71,7 +71,7 @@ export function simulatedRing({ now = Date.now }: { readonly now?: () => number 
     if (of === 'WRITETIME') return [name, cell?.timestamp ?? null];
     return [name, cell === undefined || cell.endsAt === Number.POSITIVE_INFINITY ? null : cell.endsAt - second()];
   };
-  const read: RingClient['read'] = async (cql, values) => {
+  const read: CassandraClient['read'] = async (cql, values) => {
     if (cql === STATEMENTS.readTime) return [{ ms: now() }];
     const statement = statementOf(cql);
     const { where, limit, selected, isNewestFirst } = statement;
@@ -81,7 +81,7 @@ export function simulatedRing({ now = Date.now }: { readonly now?: () => number 
     const partitions = isOne ? [partitionOf(statement.table, key)] : sorted(tables.get(statement.table), partitionKey);
     const rows = partitions.flatMap((partition) => sorted(partition.rows, clusteringKey));
     return (isNewestFirst ? rows.reverse() : rows)
-      .filter((row) => isThere(row) && where.every((term) => holds(term, found(row, term.column), values)))
+      .filter((row) => exists(row) && where.every((term) => holds(term, found(row, term.column), values)))
       .slice(0, numberIn(limit, values))
       .map((row) => Object.fromEntries(selected.map((one) => select(row, one))));
   };
@@ -90,21 +90,21 @@ export function simulatedRing({ now = Date.now }: { readonly now?: () => number 
     const members = () => [...new Set([found(row, column) ?? [], value].flat().map(String))].sort();
     const cell = { value: operator === '+' ? members() : value, ...times };
     const old = row.cells.get(column);
-    row.cells.set(column, old === undefined ? cell : standing(old, cell));
+    row.cells.set(column, old === undefined ? cell : reconcile(old, cell));
   };
   /** Returns the not-applied result if the statement's condition fails. */
-  const refusalBy = (statement: Statement, row: StoredRow, values: Values): Decided | undefined => {
+  const checkCondition = (statement: Statement, row: StoredRow, values: Values): LwtResult | undefined => {
     const { conditions, mustExist } = statement;
     const isMet = conditions.every((term) => holds(term, found(row, term.column), values));
-    if (isMet && (mustExist === undefined || mustExist === isThere(row))) return undefined;
+    if (isMet && (mustExist === undefined || mustExist === exists(row))) return undefined;
     const columns =
       mustExist === undefined ? conditions.map(({ column }) => column) : tableOf(statement).columns.keys();
-    const told = isThere(row)
+    const current = exists(row)
       ? Object.fromEntries([...columns].map((column) => [column, found(row, column)]))
       : undefined;
-    return { applied: false, row: told };
+    return { applied: false, row: current };
   };
-  const decide: RingClient['decide'] = async (cql, values) => {
+  const decide: CassandraClient['decide'] = async (cql, values) => {
     const statement = statementOf(cql);
     const { partitionKey, clusteringKey } = tableOf(statement);
     const partition = partitionOf(statement.table, namedIn(statement, partitionKey, values));
@@ -117,7 +117,7 @@ export function simulatedRing({ now = Date.now }: { readonly now?: () => number 
       return { applied: true };
     }
     const row = rowOf(partition, clustering);
-    const refusal = refusalBy(statement, row, values);
+    const refusal = checkCondition(statement, row, values);
     if (refusal !== undefined) return refusal;
     if (statement.verb === 'DELETE') row.removedAt = Math.max(row.removedAt, at);
     const seconds = numberIn(statement.seconds, values) || Number.POSITIVE_INFINITY;
@@ -155,7 +155,7 @@ function assignedBy(statement: Statement, values: Values): readonly Assigned[] {
  * Reconciles two versions of a cell. The later timestamp wins; ties go to the expiring cell, then the later expiry,
  * then the larger value.
  */
-function standing(one: Cell, other: Cell): Cell {
+function reconcile(one: Cell, other: Cell): Cell {
   if (one.timestamp !== other.timestamp) return one.timestamp > other.timestamp ? one : other;
   if (one.endsAt !== other.endsAt) {
     if (one.endsAt === Number.POSITIVE_INFINITY) return other;

@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from '@jest/globals';
 import { ASSIGNMENT_STATEMENTS } from '../../../app/storage/cassandra/assignments/statements.ts';
-import type { Decided, RingClient, Row, Value } from '../../../app/storage/cassandra/ring-client.ts';
+import type { CassandraClient, LwtResult, Row, Value } from '../../../app/storage/cassandra/ring-client.ts';
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
 import type { Random } from '../../../tools/prove/workload/random.ts';
 import { type Operand, type Statement, statementOf, TABLES, type Term, valueIn } from './store-statement.ts';
@@ -64,7 +64,7 @@ interface WalkOptions {
  * preceding statements.
  */
 export async function walkStatements(
-  [first, second]: readonly [RingClient, RingClient],
+  [first, second]: readonly [CassandraClient, CassandraClient],
   { table, steps, random, took }: WalkOptions,
 ): Promise<void> {
   // Not derived from the seed, because the cluster may have rows from an earlier run.
@@ -79,19 +79,19 @@ export async function walkStatements(
     const seconds = random.below(2) * (SECONDS_MIN + SECONDS_APART * step);
     const parameters = await parametersOf(statement, { salt, random, timestamp, seconds, ring: second });
     taken.push({ name, parameters });
-    const [answer, other] = [await ask(first, cql, parameters), await ask(second, cql, parameters)];
+    const [answer, other] = [await execute(first, cql, parameters), await execute(second, cql, parameters)];
     expectSame(cql, answer, { answer: other, taken });
     took?.(name, 'applied' in answer ? answer.applied : undefined);
   }
 }
 
-export type Answer = Decided | { readonly rows: readonly Row[] };
+export type StatementResult = LwtResult | { readonly rows: readonly Row[] };
 
-async function ask(ring: RingClient, cql: string, parameters: readonly unknown[]): Promise<Answer> {
+async function execute(ring: CassandraClient, cql: string, parameters: readonly unknown[]): Promise<StatementResult> {
   const { verb, table, conditions, mustExist } = statementOf(cql);
   if (verb === 'SELECT') return { rows: await ring.read(cql, parameters) };
-  const isDecided = conditions.length > 0 || mustExist !== undefined;
-  if (isDecided) return ring.decide(cql, parameters, table.startsWith('picl_claims.') ? 'world' : 'region');
+  const isConditional = conditions.length > 0 || mustExist !== undefined;
+  if (isConditional) return ring.decide(cql, parameters, table.startsWith('picl_claims.') ? 'world' : 'region');
   await ring.write(cql, parameters);
   return { rows: [] };
 }
@@ -101,7 +101,7 @@ interface Choice {
   readonly random: Random;
   readonly timestamp: number;
   readonly seconds: number;
-  readonly ring: RingClient;
+  readonly ring: CassandraClient;
 }
 
 async function parametersOf(statement: Statement, choice: Choice): Promise<readonly unknown[]> {
@@ -140,8 +140,8 @@ async function parametersOf(statement: Statement, choice: Choice): Promise<reado
 /** @throws Error if two results differ, apart from small differences in remaining TTL. */
 export function expectSame(
   cql: string,
-  answer: Answer,
-  { answer: other, taken }: { answer: Answer; taken: unknown },
+  answer: StatementResult,
+  { answer: other, taken }: { answer: StatementResult; taken: unknown },
 ): void {
   const passing = statementOf(cql).selected.flatMap((one) => /^TTL\(.* AS (\w+)$/.exec(one)?.[1] ?? []);
   const passed = (row: Row, its: Row = {}) =>

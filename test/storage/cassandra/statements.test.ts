@@ -86,7 +86,7 @@ test('every written parameter is named after its column', () => {
 });
 
 /** The janitor's paged table scans. */
-const OF_MANY_PARTITIONS = ['firstAccounts', 'accountsAfter', 'firstEntries', 'entriesAfter'] as const;
+const TABLE_SCANS = ['firstAccounts', 'accountsAfter', 'firstEntries', 'entriesAfter'] as const;
 
 test("every statement except the janitor's scans targets one partition", () => {
   const others = all.filter(([, cql]) => {
@@ -95,7 +95,7 @@ test("every statement except the janitor's scans targets one partition", () => {
     const where = / WHERE (.*)/.exec(cql)?.[1] ?? '';
     return key.length === 0 || !key.every((column) => new RegExp(`(^| )${column} = :`).test(where));
   });
-  expect(others.map(([name]) => name)).toEqual(OF_MANY_PARTITIONS);
+  expect(others.map(([name]) => name)).toEqual(TABLE_SCANS);
 });
 
 test('no table mixes plain writes and LWTs', () => {
@@ -117,7 +117,7 @@ test('plain writes set a timestamp, and LWTs do not', () => {
 });
 
 test('only writes of permanent data and deletes omit the TTL', () => {
-  const withoutEnd = all.filter(([, cql]) => isWrite(cql) && !/TTL :/.test(cql)).map(([name]) => name);
+  const withoutTtl = all.filter(([, cql]) => isWrite(cql) && !/TTL :/.test(cql)).map(([name]) => name);
   // This includes account deletion: if its marker expired, a replica that missed it would resurrect the account.
   const ofAccounts = Object.keys(STATEMENTS).filter((name) =>
     /^(create|set|reseal|mark|lock|unlock|delete).*(Account|Password|Secrets|Verified|Unlock|Locale)/.test(name),
@@ -132,12 +132,12 @@ test('only writes of permanent data and deletes omit the TTL', () => {
     'forgetDeviceCommands',
   ];
   const others = ['createFeedReader', 'changeFeedReader', ...ofUsers.map(([name]) => name)];
-  expect(withoutEnd.sort()).toEqual([...ofAccounts, ...removals, ...others].sort());
+  expect(withoutTtl.sort()).toEqual([...ofAccounts, ...removals, ...others].sort());
 });
 
 test('no insert writes dead_at, and no statement clears it', () => {
-  const births = ['writeSession', 'createToken', 'writeDevice', 'claimSession', 'claimSessionFrom'] as const;
-  for (const name of births) expect(STATEMENTS[name].split(' IF ')[0]).not.toMatch(/dead_at/);
+  const inserts = ['writeSession', 'createToken', 'writeDevice', 'claimSession', 'claimSessionFrom'] as const;
+  for (const name of inserts) expect(STATEMENTS[name].split(' IF ')[0]).not.toMatch(/dead_at/);
   expect(all.filter(([, cql]) => /dead_at = (0|'|null)/.test(cql.split(' IF ')[0] ?? ''))).toEqual([]);
 });
 
@@ -160,7 +160,7 @@ test('every DELETE targets one partition, with a timestamp or a condition', () =
 
 test('every multi-row query has a LIMIT', () => {
   const many = [
-    ...OF_MANY_PARTITIONS,
+    ...TABLE_SCANS,
     'readDevices',
     'readDeviceDeaths',
     'readAccountSessions',

@@ -9,7 +9,7 @@ import type { StatementName } from '../../support/recording-client.ts';
 import { describeRing } from '../../support/ring/describe-ring.ts';
 import {
   accountOf,
-  BIRTH,
+  CREATED_AT,
   deviceOf,
   eventOf,
   freshRecords,
@@ -20,30 +20,30 @@ import {
 } from '../records.ts';
 import { type ClientFault, faultyClient } from './faulty-client.ts';
 import { storeOver } from './ring-store.ts';
-import { useSharedRing } from './shared-ring.ts';
+import { useSharedCluster } from './shared-ring.ts';
 
 describeRing('operations with lost responses', () => {
-  const ring = useSharedRing();
+  const cluster = useSharedCluster();
 
   let store: AccountStore;
   beforeEach(() => {
     freshRecords();
-    ({ store } = storeOver(ring));
+    ({ store } = storeOver(cluster));
   });
 
-  const troubledStore = (statement: StatementName, ...troubles: readonly ClientFault[]) =>
-    storeOver(ring, { client: faultyClient(ring.client, { [statement]: troubles }) }).store;
+  const faultyStore = (statement: StatementName, ...faults: readonly ClientFault[]) =>
+    storeOver(cluster, { client: faultyClient(cluster.client, { [statement]: faults }) }).store;
   /** Creates a store that loses an applied LWT's response, and runs a competing change before the read-back. */
-  const overtakenStore = (statement: StatementName, goOn: () => Promise<unknown>) => {
-    const silent = faultyClient(ring.client, { [statement]: ['done-in-silence'] });
-    const decide: typeof silent.decide = async (...asked) => {
+  const overtakenStore = (statement: StatementName, compete: () => Promise<unknown>) => {
+    const silent = faultyClient(cluster.client, { [statement]: ['done-in-silence'] });
+    const decide: typeof silent.decide = async (...args) => {
       try {
-        return await silent.decide(...asked);
+        return await silent.decide(...args);
       } finally {
-        await goOn();
+        await compete();
       }
     };
-    return storeOver(ring, { client: { ...silent, decide } }).store;
+    return storeOver(cluster, { client: { ...silent, decide } }).store;
   };
   const create = async (number: number, changes = {}) => {
     const account = accountOf(number, changes);
@@ -55,14 +55,14 @@ describeRing('operations with lost responses', () => {
     await store.createSession(session, { normalizedEmail: account.normalizedEmail, events: [] });
     return session;
   };
-  const die = { deadAt: BIRTH + 1 };
+  const revocation = { deadAt: CREATED_AT + 1 };
   const sealed = (account: SealedAccountRecord) => store.sealedAccountByEmail(account.normalizedEmail, REQUESTER);
 
   /** Each operation with its LWT, its expected return value (`told`) and the expected state afterwards (`found`). */
-  const STEPS: readonly {
+  const OPERATIONS: readonly {
     readonly name: string;
     readonly statement: StatementName;
-    readonly take: (troubled: AccountStore) => Promise<{ told: unknown; found: unknown }>;
+    readonly take: (faulty: AccountStore) => Promise<{ told: unknown; found: unknown }>;
     readonly expected: { told: unknown; found: unknown };
     /** Whether the operation writes something before its LWT. */
     readonly isBegun?: boolean;
@@ -70,9 +70,9 @@ describeRing('operations with lost responses', () => {
     {
       name: 'the creation of an account',
       statement: 'createAccount',
-      take: async (troubled) => {
+      take: async (faulty) => {
         const account = accountOf(1);
-        const told = await troubled.createAccount(account, { replacesUid: undefined, events: [] });
+        const told = await faulty.createAccount(account, { replacesUid: undefined, events: [] });
         return { told, found: (await sealed(account))?.uid === account.uid };
       },
       expected: { told: 'created', found: true },
@@ -80,10 +80,10 @@ describeRing('operations with lost responses', () => {
     {
       name: 'a creation over an unverified account',
       statement: 'createAccountOverUnverified',
-      take: async (troubled) => {
+      take: async (faulty) => {
         const { normalizedEmail, uid } = await create(1);
         const account = accountOf(2, { normalizedEmail });
-        const told = await troubled.createAccount(account, { replacesUid: uid, events: [] });
+        const told = await faulty.createAccount(account, { replacesUid: uid, events: [] });
         return { told, found: (await sealed(account))?.uid === account.uid };
       },
       expected: { told: 'created', found: true },
@@ -91,11 +91,11 @@ describeRing('operations with lost responses', () => {
     {
       name: 'a creation over a deleted account',
       statement: 'createAccountOverDead',
-      take: async (troubled) => {
+      take: async (faulty) => {
         const old = await create(1);
-        await store.deleteAccount(old, { ...die, onlyUnverified: false, events: [] });
+        await store.deleteAccount(old, { ...revocation, onlyUnverified: false, events: [] });
         const account = accountOf(2, { normalizedEmail: old.normalizedEmail });
-        const told = await troubled.createAccount(account, { replacesUid: undefined, events: [] });
+        const told = await faulty.createAccount(account, { replacesUid: undefined, events: [] });
         return { told, found: (await sealed(account))?.uid === account.uid };
       },
       expected: { told: 'created', found: true },
@@ -103,30 +103,30 @@ describeRing('operations with lost responses', () => {
     {
       name: 'a password change',
       statement: 'setPassword',
-      take: async (troubled) => {
+      take: async (faulty) => {
         const account = await create(1);
-        const password = passwordOf(1, BIRTH + 1);
-        const told = await troubled.setPassword(account, { seenGeneration: BIRTH, password, events: [] });
+        const password = passwordOf(1, CREATED_AT + 1);
+        const told = await faulty.setPassword(account, { seenGeneration: CREATED_AT, password, events: [] });
         return { told, found: (await sealed(account))?.generation };
       },
-      expected: { told: 'set', found: BIRTH + 1 },
+      expected: { told: 'set', found: CREATED_AT + 1 },
     },
     {
       name: 'a verification',
       statement: 'markVerified',
-      take: async (troubled) => {
+      take: async (faulty) => {
         const account = await create(1);
-        const told = await troubled.markVerified(account, { unlock: false, events: [eventOf('verified', account)] });
-        return { told, found: (await troubled.eventsAfter(undefined, 10)).length };
+        const told = await faulty.markVerified(account, { unlock: false, events: [eventOf('verified', account)] });
+        return { told, found: (await faulty.eventsAfter(undefined, 10)).length };
       },
       expected: { told: 'verified', found: 1 },
     },
     {
       name: 'a lock',
       statement: 'lockAccount',
-      take: async (troubled) => {
+      take: async (faulty) => {
         const account = await create(1);
-        const told = await troubled.lockAccount(account, { lockedAt: BIRTH, sealedUnlockCode: 'a.01' });
+        const told = await faulty.lockAccount(account, { lockedAt: CREATED_AT, sealedUnlockCode: 'a.01' });
         return { told, found: (await sealed(account))?.sealedUnlockCode };
       },
       expected: { told: 'locked', found: 'a.01' },
@@ -134,10 +134,10 @@ describeRing('operations with lost responses', () => {
     {
       name: 'an unlock',
       statement: 'unlockAccount',
-      take: async (troubled) => {
+      take: async (faulty) => {
         const account = await create(1);
-        await store.lockAccount(account, { lockedAt: BIRTH, sealedUnlockCode: 'a.01' });
-        const told = await troubled.unlockAccount(account);
+        await store.lockAccount(account, { lockedAt: CREATED_AT, sealedUnlockCode: 'a.01' });
+        const told = await faulty.unlockAccount(account);
         return { told, found: (await sealed(account))?.lockedAt };
       },
       expected: { told: undefined, found: null },
@@ -145,22 +145,22 @@ describeRing('operations with lost responses', () => {
     {
       name: 'a deletion',
       statement: 'deleteAccount',
-      take: async (troubled) => {
+      take: async (faulty) => {
         const account = await create(1);
         const events = [eventOf('delete', account)];
-        const told = await troubled.deleteAccount(account, { ...die, onlyUnverified: false, events });
-        return { told, found: (await troubled.eventsAfter(undefined, 10)).length };
+        const told = await faulty.deleteAccount(account, { ...revocation, onlyUnverified: false, events });
+        return { told, found: (await faulty.eventsAfter(undefined, 10)).length };
       },
       expected: { told: 'deleted', found: 1 },
     },
     {
       name: 'the creation of a token',
       statement: 'createToken',
-      take: async (troubled) => {
+      take: async (faulty) => {
         const account = await create(1);
         const token = tokenOf('accountResetToken', 1, account);
-        const told = await troubled.createOneTimeToken(token, account);
-        return { told, found: await store.takeOneTimeToken('accountResetToken', token.storedId, die) };
+        const told = await faulty.createOneTimeToken(token, account);
+        return { told, found: await store.takeOneTimeToken('accountResetToken', token.storedId, revocation) };
       },
       expected: { told: undefined, found: true },
       isBegun: true,
@@ -168,33 +168,33 @@ describeRing('operations with lost responses', () => {
     {
       name: 'the use of a token',
       statement: 'takeToken',
-      take: async (troubled) => {
+      take: async (faulty) => {
         const account = await create(1);
         const { kind, storedId } = tokenOf('keyFetchToken', 1, account);
         await store.createOneTimeToken(tokenOf('keyFetchToken', 1, account), account);
-        const told = await troubled.takeOneTimeToken(kind, storedId, die);
-        return { told, found: await store.takeOneTimeToken(kind, storedId, die) };
+        const told = await faulty.takeOneTimeToken(kind, storedId, revocation);
+        return { told, found: await store.takeOneTimeToken(kind, storedId, revocation) };
       },
       expected: { told: true, found: false },
     },
     {
       name: 'a wrong guess',
       statement: 'spendTry',
-      take: async (troubled) => {
+      take: async (faulty) => {
         const account = await create(1);
         const { storedId } = tokenOf('passwordForgotToken', 1, account);
         await store.createOneTimeToken(tokenOf('passwordForgotToken', 1, account), account);
-        return { told: await troubled.spendTry(storedId), found: await store.spendTry(storedId) };
+        return { told: await faulty.spendTry(storedId), found: await store.spendTry(storedId) };
       },
       expected: { told: { triesLeft: 2 }, found: { triesLeft: 1 } },
     },
     {
       name: 'the registration of a device',
       statement: 'claimSession',
-      take: async (troubled) => {
+      take: async (faulty) => {
         const account = await create(1);
         const session = await createSession(1, account);
-        const told = await troubled.registerDevice(deviceOf(1, session));
+        const told = await faulty.registerDevice(deviceOf(1, session));
         return { told, found: (await store.devicesOf(account)).length };
       },
       expected: { told: { outcome: 'registered' }, found: 1 },
@@ -202,11 +202,11 @@ describeRing('operations with lost responses', () => {
     {
       name: 'the destruction of a device',
       statement: 'endAttachment',
-      take: async (troubled) => {
+      take: async (faulty) => {
         const account = await create(1);
         const device = deviceOf(1, await createSession(1, account));
         await store.registerDevice(device);
-        return { told: await troubled.killDevice(device, die), found: await store.killDevice(device, die) };
+        return { told: await faulty.killDevice(device, revocation), found: await store.killDevice(device, revocation) };
       },
       expected: { told: 'destroyed', found: 'unknown-device' },
       isBegun: true,
@@ -214,27 +214,27 @@ describeRing('operations with lost responses', () => {
     {
       name: 'a counter update',
       statement: 'createLimit',
-      take: async (troubled) => {
-        const counted = { hits: 1, windowStartedAt: BIRTH, blockedUntil: 0, expiresAt: BIRTH + 100_000 };
-        const told = await troubled.changeLimit('key', { now: BIRTH, change: () => counted });
-        return { told, found: await troubled.changeLimit('key', { now: BIRTH, change: (record) => record }) };
+      take: async (faulty) => {
+        const counted = { hits: 1, windowStartedAt: CREATED_AT, blockedUntil: 0, expiresAt: CREATED_AT + 100_000 };
+        const told = await faulty.changeLimit('key', { now: CREATED_AT, change: () => counted });
+        return { told, found: await faulty.changeLimit('key', { now: CREATED_AT, change: (record) => record }) };
       },
       expected: {
-        told: { hits: 1, windowStartedAt: BIRTH, blockedUntil: 0, expiresAt: BIRTH + 100_000 },
-        found: { hits: 1, windowStartedAt: BIRTH, blockedUntil: 0, expiresAt: BIRTH + 100_000 },
+        told: { hits: 1, windowStartedAt: CREATED_AT, blockedUntil: 0, expiresAt: CREATED_AT + 100_000 },
+        found: { hits: 1, windowStartedAt: CREATED_AT, blockedUntil: 0, expiresAt: CREATED_AT + 100_000 },
       },
     },
   ];
 
-  describe.each(STEPS)('$name', ({ statement, take, expected, isBegun = false }) => {
+  describe.each(OPERATIONS)('$name', ({ statement, take, expected, isBegun = false }) => {
     test('succeeds if only the response was lost', async () =>
-      expect(await take(troubledStore(statement, 'done-in-silence'))).toEqual(expected));
+      expect(await take(faultyStore(statement, 'done-in-silence'))).toEqual(expected));
 
     test('succeeds after its request was lost twice', async () =>
-      expect(await take(troubledStore(statement, 'lost', 'lost'))).toEqual(expected));
+      expect(await take(faultyStore(statement, 'lost', 'lost'))).toEqual(expected));
 
     test('fails immediately on a definite error, with an unknown outcome only after earlier writes', async () => {
-      const refused = take(troubledStore(statement, 'refused'));
+      const refused = take(faultyStore(statement, 'refused'));
       await expect(refused).rejects.toMatchObject({ name: 'StoreUnavailable', outcomeUnknown: isBegun });
     });
   });
@@ -242,15 +242,15 @@ describeRing('operations with lost responses', () => {
   test('a lost create returns email-taken if a competitor won', async () => {
     const account = accountOf(1);
     const other = accountOf(2, { normalizedEmail: account.normalizedEmail });
-    const troubled = faultyClient(ring.client, { createAccount: ['lost'] });
-    const forestalled: typeof troubled = {
-      ...troubled,
-      decide: async (...asked) => {
+    const faulty = faultyClient(cluster.client, { createAccount: ['lost'] });
+    const forestalled: typeof faulty = {
+      ...faulty,
+      decide: async (...args) => {
         await store.createAccount(other, { replacesUid: undefined, events: [] });
-        return troubled.decide(...asked);
+        return faulty.decide(...args);
       },
     };
-    const created = storeOver(ring, { client: forestalled }).store.createAccount(account, {
+    const created = storeOver(cluster, { client: forestalled }).store.createAccount(account, {
       replacesUid: undefined,
       events: [eventOf('verified', account)],
     });
@@ -262,17 +262,21 @@ describeRing('operations with lost responses', () => {
     [
       'may have been overwritten by a later one',
       (account) =>
-        store.setPassword(account, { seenGeneration: BIRTH + 1, password: passwordOf(2, BIRTH + 2), events: [] }),
+        store.setPassword(account, {
+          seenGeneration: CREATED_AT + 1,
+          password: passwordOf(2, CREATED_AT + 2),
+          events: [],
+        }),
     ],
     [
       'was followed by account deletion',
-      (account) => store.deleteAccount(account, { ...die, onlyUnverified: false, events: [] }),
+      (account) => store.deleteAccount(account, { ...revocation, onlyUnverified: false, events: [] }),
     ],
-  ])('reports an unknown outcome for a password change that %s before the read-back', async (_name, goOn) => {
+  ])('reports an unknown outcome for a password change that %s before the read-back', async (_name, compete) => {
     const account = await create(1);
-    const password = passwordOf(1, BIRTH + 1);
-    const overtaken = overtakenStore('setPassword', () => goOn(account));
-    const set = overtaken.setPassword(account, { seenGeneration: BIRTH, password, events: [] });
+    const password = passwordOf(1, CREATED_AT + 1);
+    const overtaken = overtakenStore('setPassword', () => compete(account));
+    const set = overtaken.setPassword(account, { seenGeneration: CREATED_AT, password, events: [] });
     await expect(set).rejects.toMatchObject({ name: 'StoreUnavailable', outcomeUnknown: true });
   });
 
@@ -280,17 +284,17 @@ describeRing('operations with lost responses', () => {
     const account = await create(1);
     const token = tokenOf('keyFetchToken', 1, account);
     await store.createOneTimeToken(token, account);
-    const silent = faultyClient(ring.client, { takeToken: ['done-in-silence'] });
+    const silent = faultyClient(cluster.client, { takeToken: ['done-in-silence'] });
     const decided: string[] = [];
     const watched: typeof silent = {
       ...silent,
-      decide: (cql, ...asked) => {
+      decide: (cql, ...args) => {
         decided.push(cql);
-        return silent.decide(cql, ...asked);
+        return silent.decide(cql, ...args);
       },
     };
-    const { store: troubled } = storeOver(ring, { client: watched });
-    expect(await troubled.takeOneTimeToken(token.kind, token.storedId, die)).toBe(true);
+    const { store: faulty } = storeOver(cluster, { client: watched });
+    expect(await faulty.takeOneTimeToken(token.kind, token.storedId, revocation)).toBe(true);
     expect(decided).toEqual([STATEMENTS.takeToken, STATEMENTS.endTokenAgain]);
   });
 
@@ -300,7 +304,9 @@ describeRing('operations with lost responses', () => {
     const overtaken = overtakenStore('deleteAccount', () =>
       store.createAccount(next, { replacesUid: undefined, events: [] }),
     );
-    expect(await overtaken.deleteAccount(account, { ...die, onlyUnverified: false, events: [] })).toBe('deleted');
+    expect(await overtaken.deleteAccount(account, { ...revocation, onlyUnverified: false, events: [] })).toBe(
+      'deleted',
+    );
     expect((await sealed(account))?.uid).toBe(next.uid);
   });
 
@@ -308,13 +314,13 @@ describeRing('operations with lost responses', () => {
     const account = await create(1);
     let now = Date.now();
     const client = {
-      ...ring.client,
+      ...cluster.client,
       decide: async () => {
         now += 5000;
         throw new StoreUnavailable('cut', { outcomeUnknown: true });
       },
     };
-    const marked = storeOver(ring, { client, now: () => now, stepMsMax: 4000 }).store.markVerified(account, {
+    const marked = storeOver(cluster, { client, now: () => now, stepMsMax: 4000 }).store.markVerified(account, {
       unlock: false,
       events: [],
     });
@@ -323,9 +329,9 @@ describeRing('operations with lost responses', () => {
 
   test('best-effort updates are tried once and do not throw', async () => {
     const account = await create(1, { locale: null });
-    const locale = troubledStore('setLocale', 'lost').backfillLocale(account, 'en');
+    const locale = faultyStore('setLocale', 'lost').backfillLocale(account, 'en');
     await expect(locale).resolves.toBeUndefined();
-    const resealed = troubledStore('resealSecrets', 'refused').resealSecrets(account, {
+    const resealed = faultyStore('resealSecrets', 'refused').resealSecrets(account, {
       seen: account.sealedSecrets,
       sealedSecrets: 'b.11',
     });

@@ -4,8 +4,8 @@ import { createServer } from 'node:net';
 import { expect, test } from '@jest/globals';
 import {
   createServiceCaller,
-  type ServiceAnswer,
   type ServiceCaller,
+  type ServiceResponse,
 } from '../../../app/platform/service-call/caller.ts';
 import { COMMANDS } from '../../../app/storage/commands/table.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
@@ -16,18 +16,18 @@ import { startResetter } from '../../support/zones.ts';
 const VERIFY = { uid: '00'.repeat(16), code: '00'.repeat(16), request: CONTEXT };
 const SECRETS = { current: { id: 'webhead-1', key: 'ab'.repeat(32) } };
 
-function answering(answer: ServiceAnswer) {
+function respondingWith(response: ServiceResponse) {
   const paths: string[] = [];
   const call = async (path: string) => {
     paths.push(path);
-    return answer;
+    return response;
   };
   const caller: ServiceCaller = { call, get: call, close: async () => undefined };
   return { writer: createRemoteWriter(COMMANDS, { caller }), paths };
 }
 
 test('has one method per command, which calls the route of the same name', async () => {
-  const { writer, paths } = answering({ statusCode: 200, body: { outcome: 'already-verified' } });
+  const { writer, paths } = respondingWith({ statusCode: 200, body: { outcome: 'already-verified' } });
   expect(Object.keys(writer)).toEqual(Object.keys(COMMANDS));
   expect(await writer.verifyEmail(VERIFY)).toEqual({ outcome: 'already-verified' });
   expect(paths).toEqual(['/v1/commands/verifyEmail']);
@@ -39,15 +39,15 @@ test.each([
   ['no outcome', { statusCode: 200, body: null }, true],
   ['a 400 response', { statusCode: 400, body: { error: 'wrong input' } }, false],
   ['a signature that was not accepted', { statusCode: 401, body: { error: 'wrong signature' } }, false],
-])('throws StoreUnavailable for %s', async (_what, answer, outcomeUnknown) => {
-  const refused = answering(answer).writer.verifyEmail(VERIFY);
+])('throws StoreUnavailable for %s', async (_what, response, outcomeUnknown) => {
+  const refused = respondingWith(response).writer.verifyEmail(VERIFY);
   await expect(refused).rejects.toThrow(StoreUnavailable);
   await expect(refused).rejects.toMatchObject({ outcomeUnknown });
 });
 
 test('retries without the newer fields if an older dbwriter rejects them', async () => {
   const inputs: unknown[] = [];
-  const call = async (_path: string, input: unknown): Promise<ServiceAnswer> => {
+  const call = async (_path: string, input: unknown): Promise<ServiceResponse> => {
     inputs.push(input);
     const isKnown = !Object.hasOwn(input as object, 'typedEmail');
     if (isKnown) return { statusCode: 200, body: { outcome: 'wrong-password' } };

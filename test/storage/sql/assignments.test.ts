@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { RETIRED_GENERATION } from '../../../app/assignments/decide-user.ts';
 import type { Store } from '../../../app/storage/open.ts';
 import { describeAssignments } from '../assignment-conformance.ts';
-import { accountOf, BIRTH, passwordOf, REQUESTER } from '../records.ts';
+import { accountOf, CREATED_AT, passwordOf, REQUESTER } from '../records.ts';
 import { openEmbedded, openTemporary, type TemporaryFile, temporaryFile } from './temporary.ts';
 
 const SERVICE = 'sync-1.5';
@@ -24,7 +24,7 @@ describe('in the same transaction as the account change', () => {
     store = openEmbedded(temporary.file);
     await store.createAccount(account, { replacesUid: undefined, events: [] });
     await store.addNode(SERVICE, { node: NODE, capacity: 10 });
-    const claims = { generation: BigInt(BIRTH), keysChangedAt: 0n, clientState: 'aa' };
+    const claims = { generation: BigInt(CREATED_AT), keysChangedAt: 0n, clientState: 'aa' };
     await store.assignUser(user, { seen: undefined, claims });
   });
   afterEach(async () => {
@@ -34,19 +34,25 @@ describe('in the same transaction as the account change', () => {
 
   test('a password change revokes older credentials', async () => {
     const events = [
-      { kind: 'passwordChange', uid: account.uid, at: BIRTH, details: { generation: BIRTH + 5 } } as const,
+      { kind: 'passwordChange', uid: account.uid, at: CREATED_AT, details: { generation: CREATED_AT + 5 } } as const,
     ];
-    await store.setPassword(account, { seenGeneration: BIRTH, password: passwordOf(1, BIRTH + 5), events });
-    expect(await generation()).toBe(BigInt(BIRTH + 4));
+    await store.setPassword(account, { seenGeneration: CREATED_AT, password: passwordOf(1, CREATED_AT + 5), events });
+    expect(await generation()).toBe(BigInt(CREATED_AT + 4));
     // This change is rejected, so its event must have no effect.
-    const late = [{ kind: 'passwordChange', uid: account.uid, at: BIRTH, details: { generation: BIRTH + 9 } } as const];
-    await store.setPassword(account, { seenGeneration: BIRTH, password: passwordOf(1, BIRTH + 9), events: late });
-    expect(await generation()).toBe(BigInt(BIRTH + 4));
+    const late = [
+      { kind: 'passwordChange', uid: account.uid, at: CREATED_AT, details: { generation: CREATED_AT + 9 } } as const,
+    ];
+    await store.setPassword(account, {
+      seenGeneration: CREATED_AT,
+      password: passwordOf(1, CREATED_AT + 9),
+      events: late,
+    });
+    expect(await generation()).toBe(BigInt(CREATED_AT + 4));
   });
 
   test('deleting an account retires its user', async () => {
-    const events = [{ kind: 'delete', uid: account.uid, at: BIRTH, details: {} } as const];
-    await store.deleteAccount(account, { deadAt: BIRTH, onlyUnverified: false, events });
+    const events = [{ kind: 'delete', uid: account.uid, at: CREATED_AT, details: {} } as const];
+    await store.deleteAccount(account, { deadAt: CREATED_AT, onlyUnverified: false, events });
     expect(await store.accountByUid(account.uid, REQUESTER)).toBeUndefined();
     expect(await generation()).toBe(RETIRED_GENERATION);
   });

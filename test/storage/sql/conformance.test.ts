@@ -1,11 +1,11 @@
 /** Runs the store-level conformance suites on SQLite. */
 
-import { describeMailSteps } from '../mail-conformance.ts';
-import { describeAccountSteps } from '../store-conformance.ts';
-import { describeOtherSteps, describeTokenSteps } from '../token-conformance.ts';
+import { describeMailOperations } from '../mail-conformance.ts';
+import { describeAccountOperations } from '../store-conformance.ts';
+import { describeLimitsAndEvents, describeTokenOperations } from '../token-conformance.ts';
 import { openTemporary } from './temporary.ts';
 
-describeAccountSteps('SQLite', openTemporary);
-describeTokenSteps('SQLite', openTemporary);
-describeOtherSteps('SQLite', openTemporary);
-describeMailSteps('SQLite', openTemporary);
+describeAccountOperations('SQLite', openTemporary);
+describeTokenOperations('SQLite', openTemporary);
+describeLimitsAndEvents('SQLite', openTemporary);
+describeMailOperations('SQLite', openTemporary);

@@ -8,7 +8,7 @@ import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { openSqlite } from '../../../app/storage/sql/dialect/sqlite.ts';
 import { migrateToLatest } from '../../../app/storage/sql/migrate.ts';
 import { createSqlStore } from '../../../app/storage/sql/store.ts';
-import { accountOf, BIRTH, eventOf, passwordOf, REQUESTER } from '../records.ts';
+import { accountOf, CREATED_AT, eventOf, passwordOf, REQUESTER } from '../records.ts';
 import { runChild } from './children/run-child.ts';
 import { openEmbedded, temporaryFile } from './temporary.ts';
 
@@ -35,8 +35,8 @@ test('a full database rolls back the operation, keeps serving reads, and recover
 
   // The failed operation stored neither the account nor any of its five events.
   expect(await store.accountByUid(accountOf(number).uid, REQUESTER)).toBeUndefined();
-  const told = await store.eventsAfter(undefined, 10_000);
-  expect(told).toHaveLength(5 * (number - 1));
+  const storedEvents = await store.eventsAfter(undefined, 10_000);
+  expect(storedEvents).toHaveLength(5 * (number - 1));
   expect(await store.accountByUid(accountOf(number - 1).uid, REQUESTER)).toBeDefined();
   // This replacement fails after it has cleared the old account's row.
   const next = accountOf(2000, { normalizedEmail: old.normalizedEmail });
@@ -74,7 +74,7 @@ test('writes fail while the file cannot grow and then resume, without losing ack
   expect(numbers).not.toContain(Number.NaN);
   for (const number of numbers) {
     const account = await store.accountByUid(accountOf(number).uid, REQUESTER);
-    expect(account?.authSalt).toBe(passwordOf(number, BIRTH + 1).authSalt);
+    expect(account?.authSalt).toBe(passwordOf(number, CREATED_AT + 1).authSalt);
   }
   await store.close();
   await remove();

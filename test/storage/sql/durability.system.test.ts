@@ -3,7 +3,7 @@
 import { expect, test } from '@jest/globals';
 import { liveSession } from '../../../app/storage/live-tokens.ts';
 import type { AccountReader, AccountStore } from '../../../app/storage/ports.ts';
-import { accountOf, BIRTH, passwordOf, REQUESTER, sessionOf } from '../records.ts';
+import { accountOf, CREATED_AT, passwordOf, REQUESTER, sessionOf } from '../records.ts';
 import { runChild } from './children/run-child.ts';
 import { openEmbedded, openEmbeddedReader, temporaryFile } from './temporary.ts';
 
@@ -11,32 +11,32 @@ const KILLS = 20;
 const FIRST_OF_ROUND = 100_000;
 
 /** Whether the account, new password and session for a number are all stored. */
-async function isWhole(reader: AccountReader, number: number): Promise<boolean> {
+async function isComplete(reader: AccountReader, number: number): Promise<boolean> {
   const { uid, normalizedEmail } = accountOf(number);
   const found = await reader.sessionWithAccount(sessionOf(number, accountOf(number)).storedId, REQUESTER);
-  const live = liveSession(found, { now: BIRTH, idleMsMax: 1000 });
+  const live = liveSession(found, { now: CREATED_AT, idleMsMax: 1000 });
   const account = await reader.accountByEmail(normalizedEmail, REQUESTER);
-  return live?.account.uid === uid && account?.authSalt === passwordOf(number, BIRTH + 1).authSalt;
+  return live?.account.uid === uid && account?.authSalt === passwordOf(number, CREATED_AT + 1).authSalt;
 }
 
 /** Checks that an account's stored changes match its events. */
-async function expectStepsTold(store: AccountStore, number: number, told: ReadonlySet<string>): Promise<void> {
+async function expectMatchingEvents(store: AccountStore, number: number, emitted: ReadonlySet<string>): Promise<void> {
   const { uid } = accountOf(number);
   const account = await store.accountByUid(uid, REQUESTER);
-  const stored = { verified: account !== undefined, reset: account?.generation === BIRTH + 1 };
-  expect({ number, verified: told.has(`verified ${uid}`), reset: told.has(`reset ${uid}`) }).toEqual({
+  const stored = { verified: account !== undefined, reset: account?.generation === CREATED_AT + 1 };
+  expect({ number, verified: emitted.has(`verified ${uid}`), reset: emitted.has(`reset ${uid}`) }).toEqual({
     number,
     ...stored,
   });
 }
 
 async function allEvents(store: AccountStore): Promise<Set<string>> {
-  const told = new Set<string>();
+  const emitted = new Set<string>();
   let cursor: string | undefined;
   for (;;) {
     const page = await store.eventsAfter(cursor, 1000);
-    for (const { kind, uid } of page) told.add(`${kind} ${uid}`);
-    if (page.length === 0) return told;
+    for (const { kind, uid } of page) emitted.add(`${kind} ${uid}`);
+    if (page.length === 0) return emitted;
     cursor = page.at(-1)?.cursor;
   }
 }
@@ -54,14 +54,14 @@ test('acknowledged writes survive every kill, for both a reader and the next wri
     expect(fresh).not.toContain(Number.NaN);
     acknowledged.push(...fresh);
     const reader = openEmbeddedReader(file);
-    for (const number of fresh) expect(await isWhole(reader, number)).toBe(true);
+    for (const number of fresh) expect(await isComplete(reader, number)).toBe(true);
     await reader.close();
   }
   const store = openEmbedded(file);
-  for (const number of acknowledged) expect(await isWhole(store, number)).toBe(true);
+  for (const number of acknowledged) expect(await isComplete(store, number)).toBe(true);
   // An interrupted change must be stored together with its event, or not at all.
-  const told = await allEvents(store);
-  for (const number of acknowledged) await expectStepsTold(store, number + 1, told);
+  const emitted = await allEvents(store);
+  for (const number of acknowledged) await expectMatchingEvents(store, number + 1, emitted);
   await store.close();
   await remove();
 }, 180_000);

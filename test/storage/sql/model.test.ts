@@ -1,7 +1,7 @@
 /** Runs the model-based test on SQLite. */
 
 import { test } from '@jest/globals';
-import { expectAsModel } from '../model-walk.ts';
+import { expectMatchesModel } from '../model-walk.ts';
 import { openEmbedded, temporaryFile } from './temporary.ts';
 
 const RUNS = 100;
@@ -10,7 +10,7 @@ test('the SQLite store matches the reference model', async () => {
   const temporary = await temporaryFile();
   const store = openEmbedded(temporary.file);
   try {
-    await expectAsModel(() => store, { runs: RUNS });
+    await expectMatchesModel(() => store, { runs: RUNS });
   } finally {
     await store.close();
     await temporary.remove();

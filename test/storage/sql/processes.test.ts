@@ -5,7 +5,7 @@ import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { openSqlite } from '../../../app/storage/sql/dialect/sqlite.ts';
 import { migrateToLatest } from '../../../app/storage/sql/migrate.ts';
 import { createSqlStore } from '../../../app/storage/sql/store.ts';
-import { accountOf, BIRTH, REQUESTER, sessionOf, tokenOf } from '../records.ts';
+import { accountOf, CREATED_AT, REQUESTER, sessionOf, tokenOf } from '../records.ts';
 import { runChild } from './children/run-child.ts';
 import { openEmbedded, reasonsLog, temporaryFile } from './temporary.ts';
 
@@ -27,20 +27,20 @@ test('exactly one process wins each race, and no counter update is lost', async 
   await Promise.all(children.map((child) => child.until('ready', ([first]) => first === 'ready')));
   for (const child of children) child.process.stdin?.end('go\n');
   await Promise.all(children.map((child) => child.ended()));
-  const answers = children.map(({ lines }) => JSON.parse(lines[1] ?? '{}') as Record<string, string[]>);
+  const results = children.map(({ lines }) => JSON.parse(lines[1] ?? '{}') as Record<string, string[]>);
 
   for (const name of ['created', 'set', 'taken', 'registered']) {
     for (let round = 0; round < ROUNDS; round += 1) {
-      const winners = answers.map((answer) => answer[name]?.[round]).filter((own) => own !== '');
+      const winners = results.map((result) => result[name]?.[round]).filter((own) => own !== '');
       expect({ name, round, winners: winners.length }).toEqual({ name, round, winners: 1 });
     }
   }
   for (let round = 0; round < ROUNDS; round += 1) {
-    const own = Number(answers.map((answer) => answer['created']?.[round]).find((winner) => winner !== ''));
+    const own = Number(results.map((result) => result['created']?.[round]).find((winner) => winner !== ''));
     const holder = await store.accountByEmail(`contested${round}@example.org`, REQUESTER);
     expect(holder?.uid).toBe(accountOf(1000 * own + round).uid);
   }
-  const counted = await store.changeLimit('count', { now: BIRTH, change: (record) => record });
+  const counted = await store.changeLimit('count', { now: CREATED_AT, change: (record) => record });
   expect(counted?.hits).toBe(PROCESSES.length * ROUNDS);
   await store.close();
   await remove();

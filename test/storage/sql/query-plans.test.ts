@@ -4,11 +4,11 @@ import { DatabaseSync } from 'node:sqlite';
 import { expect, jest, test } from '@jest/globals';
 import type { AssignmentStore } from '../../../app/storage/assignment-ports.ts';
 import type { AccountStore } from '../../../app/storage/ports.ts';
-import { accountOf, BIRTH, deviceOf, eventOf, passwordOf, REQUESTER, sessionOf, tokenOf } from '../records.ts';
+import { accountOf, CREATED_AT, deviceOf, eventOf, passwordOf, REQUESTER, sessionOf, tokenOf } from '../records.ts';
 import { openEmbedded, temporaryFile } from './temporary.ts';
 
 /** Runs every account operation, covering its different paths. */
-async function takeEveryStep(store: AccountStore): Promise<void> {
+async function runAccountOperations(store: AccountStore): Promise<void> {
   const account = accountOf(1);
   const events = [eventOf('login', account)];
   await store.createAccount(accountOf(9, { normalizedEmail: account.normalizedEmail }), {
@@ -26,7 +26,7 @@ async function takeEveryStep(store: AccountStore): Promise<void> {
   const session = sessionOf(1, account);
   await store.createSession(session, { ...account, events });
   await store.sessionWithAccount(session.storedId, REQUESTER);
-  await store.touchSession(session.storedId, { lastAccessAt: BIRTH, userAgent: null });
+  await store.touchSession(session.storedId, { lastAccessAt: CREATED_AT, userAgent: null });
   const device = deviceOf(1, session);
   await store.registerDevice(device);
   await store.updateDevice(device);
@@ -39,17 +39,17 @@ async function takeEveryStep(store: AccountStore): Promise<void> {
     command: 'open',
     payload: '{}',
     sender: null,
-    createdAt: BIRTH,
+    createdAt: CREATED_AT,
   });
-  await store.killDevice(device, { deadAt: BIRTH });
-  await store.killSession(session.storedId, { deadAt: BIRTH });
+  await store.killDevice(device, { deadAt: CREATED_AT });
+  await store.killSession(session.storedId, { deadAt: CREATED_AT });
   const token = tokenOf('passwordForgotToken', 1, account);
   await store.createOneTimeToken(token, account);
   await store.oneTimeTokenWithAccount(token.kind, token.storedId, REQUESTER);
   for (let tries = 0; tries < 3; tries += 1) await store.spendTry(token.storedId);
-  await store.takeOneTimeToken(token.kind, token.storedId, { deadAt: BIRTH });
-  await store.setPassword(account, { seenGeneration: BIRTH, password: passwordOf(1, BIRTH + 1), events });
-  const record = { hits: 1, windowStartedAt: 0, blockedUntil: 0, expiresAt: BIRTH };
+  await store.takeOneTimeToken(token.kind, token.storedId, { deadAt: CREATED_AT });
+  await store.setPassword(account, { seenGeneration: CREATED_AT, password: passwordOf(1, CREATED_AT + 1), events });
+  const record = { hits: 1, windowStartedAt: 0, blockedUntil: 0, expiresAt: CREATED_AT };
   await store.changeLimit('a', { now: 0, change: () => record });
   await store.changeLimit('a', { now: 0, change: () => ({ ...record, hits: 2 }) });
   await store.changeLimit('b', { now: 0, change: () => record });
@@ -57,24 +57,24 @@ async function takeEveryStep(store: AccountStore): Promise<void> {
   await store.eventsAfter('0', 10);
   await store.createOneTimeToken(tokenOf('keyFetchToken', 2, account), account);
   await store.createSession(sessionOf(2, account), { ...account, events: [] });
-  await store.deleteAccount(account, { deadAt: BIRTH, onlyUnverified: true, events });
-  await store.deleteAccount(account, { deadAt: BIRTH, onlyUnverified: false, events });
+  await store.deleteAccount(account, { deadAt: CREATED_AT, onlyUnverified: true, events });
+  await store.deleteAccount(account, { deadAt: CREATED_AT, onlyUnverified: false, events });
   await store.createSession(sessionOf(3, account), { ...account, events: [] });
-  const mail = { id: 'ab', uid: account.uid, kind: 'verify-email', sealed: 'a.01', takenAt: BIRTH };
+  const mail = { id: 'ab', uid: account.uid, kind: 'verify-email', sealed: 'a.01', takenAt: CREATED_AT };
   for (const isLast of [false, true]) {
     await store.addMail(mail, { waitingMax: 9 });
     await store.waitingMails(0, { after: '', limit: 9 });
-    await store.failMail(mail, { failedAt: BIRTH, isLast });
+    await store.failMail(mail, { failedAt: CREATED_AT, isLast });
     await store.mailFailedAt(mail);
   }
   await store.endMail(mail);
   await store.addMail(mail, { waitingMax: 0 });
   await store.addMail(mail, { waitingMax: 9 });
   const keep = { sessionIdleMs: 1, deadRowsRetentionMs: 1, eventsRetentionMs: 1, rowsMax: 100 };
-  expect(await store.prune({ ...keep, now: BIRTH + 1e10 })).toBeGreaterThan(8);
+  expect(await store.prune({ ...keep, now: CREATED_AT + 1e10 })).toBeGreaterThan(8);
 }
 
-async function takeEveryStepOfNodes(store: AssignmentStore): Promise<void> {
+async function runAssignmentOperations(store: AssignmentStore): Promise<void> {
   const [service, node] = ['sync-1.5', 'https://node.example.org'];
   const user = { service, email: 'a@b' };
   const claims = { generation: 1n, keysChangedAt: 1n, clientState: 'aa' };
@@ -105,8 +105,8 @@ test('no statement does a full table scan', async () => {
   const store = openEmbedded(file);
   await store.ping();
   prepare.mockClear();
-  await takeEveryStep(store);
-  await takeEveryStepOfNodes(store);
+  await runAccountOperations(store);
+  await runAssignmentOperations(store);
   const statements = new Set(
     prepare.mock.calls.map(([sql]) => sql).filter((sql) => /^(select|update|delete)/.test(sql)),
   );

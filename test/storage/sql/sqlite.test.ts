@@ -10,7 +10,7 @@ import { migrateToLatest, pendingMigrations } from '../../../app/storage/sql/mig
 import { accountOf, REQUESTER, sessionOf } from '../records.ts';
 import { openEmbedded, openEmbeddedReader, reasonsLog, type TemporaryFile, temporaryFile } from './temporary.ts';
 
-const STEPS = [
+const MIGRATION_NAMES = [
   '0001-accounts',
   '0002-assignments',
   '0003-oauth',
@@ -132,13 +132,13 @@ test('a writer rejects an outdated schema if migration is off', async () => {
   const { log, reasons } = reasonsLog();
   const store = closing(openEmbedded(file, { migrate: false, log }));
   await expect(store.ping()).rejects.toThrow(StoreUnavailable);
-  expect(reasons).toEqual([`the store's schema lacks ${STEPS.join(', ')}: migrate it first`]);
+  expect(reasons).toEqual([`the store's schema lacks ${MIGRATION_NAMES.join(', ')}: migrate it first`]);
 });
 
 test('a writer always rejects the schema of a newer release', async () => {
   const { database, close } = openSqlite({ file, readOnly: false });
-  expect(await pendingMigrations(database)).toEqual(STEPS);
-  expect(await migrateToLatest(database)).toEqual(STEPS);
+  expect(await pendingMigrations(database)).toEqual(MIGRATION_NAMES);
+  expect(await migrateToLatest(database)).toEqual(MIGRATION_NAMES);
   expect(await migrateToLatest(database)).toEqual([]);
   await close();
   const sqlite = new DatabaseSync(file);
@@ -148,7 +148,7 @@ test('a writer always rejects the schema of a newer release', async () => {
     const { log, reasons } = reasonsLog();
     const store = openEmbedded(file, { migrate, log });
     await expect(store.ping()).rejects.toThrow(StoreUnavailable);
-    expect(reasons).toEqual([expect.stringContaining(`it ran ${STEPS.join(', ')}, 9999-of-tomorrow`)]);
+    expect(reasons).toEqual([expect.stringContaining(`it ran ${MIGRATION_NAMES.join(', ')}, 9999-of-tomorrow`)]);
     await store.close();
   }
 });
@@ -161,5 +161,5 @@ test('a migration that fails midway is rolled back', async () => {
   const tables = await database.introspection.getTables();
   expect(tables.map(({ name }) => name)).toEqual(['events']);
   await database.schema.dropTable('events').execute();
-  expect(await migrateToLatest(database)).toEqual(STEPS);
+  expect(await migrateToLatest(database)).toEqual(MIGRATION_NAMES);
 });

@@ -5,11 +5,13 @@
 
 import { describe } from '@jest/globals';
 import { missingForCassandra } from '../../../tools/cassandra/jars.ts';
-import { missingForRing } from '../../../tools/prove/ring/missing-for-ring.ts';
+import { missingClusterPrerequisites } from '../../../tools/prove/ring/missing-for-ring.ts';
 import { claimRunFolder } from '../../../tools/prove/ring/use-ring.ts';
 
 /** For tests that need a Cassandra cluster. */
-export const describeRing = describeUnlessMissing(process.env['PICL_IDP_RING'] === undefined ? missingForRing() : []);
+export const describeRing = describeUnlessMissing(
+  process.env['PICL_IDP_RING'] === undefined ? missingClusterPrerequisites() : [],
+);
 
 /** For tests that start a standalone Cassandra node. */
 export const describeRingNode = describeUnlessMissing(missingForCassandra());

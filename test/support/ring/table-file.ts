@@ -14,7 +14,7 @@ const SHORTEST_MATCH = 4;
  * @param file a `-Data.db` file with its `-CompressionInfo.db` in the same directory.
  * @throws RangeError if the compressor is not LZ4.
  */
-export async function readTableFile(file: string): Promise<Buffer> {
+export async function readSstable(file: string): Promise<Buffer> {
   const [data, information] = await Promise.all([
     readFile(file),
     readFile(file.replace(/-Data\.db$/, '-CompressionInfo.db')),
@@ -22,7 +22,7 @@ export async function readTableFile(file: string): Promise<Buffer> {
   const { packedBytesMax, offsets } = chunksOf(information);
   const chunks = offsets.map((offset, index) => {
     const chunk = data.subarray(offset, (offsets[index + 1] ?? data.length) - CHECK_SUM_BYTES);
-    return chunk.length < packedBytesMax ? unpack(chunk) : chunk;
+    return chunk.length < packedBytesMax ? decompressLz4(chunk) : chunk;
   });
   return Buffer.concat(chunks);
 }
@@ -50,7 +50,7 @@ function chunksOf(information: Buffer): { readonly packedBytesMax: number; reado
 }
 
 /** Decodes an LZ4 block, in which each sequence has literals followed by a back-reference. */
-function unpack(chunk: Buffer): Buffer {
+function decompressLz4(chunk: Buffer): Buffer {
   const unpacked = Buffer.alloc(chunk.readInt32LE(0));
   let [from, to] = [LENGTH_BYTES, 0];
   const readLength = (begun: number) => {

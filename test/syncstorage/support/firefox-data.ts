@@ -20,7 +20,7 @@ interface File {
 }
 
 /** Types of the internal Firefox modules that these helpers use. */
-interface Insides {
+interface FirefoxModules {
   'resource://gre/modules/PlacesUtils.sys.mjs': {
     PlacesUtils: {
       history: {
@@ -43,7 +43,7 @@ interface Insides {
 interface StoredLogin extends Login {
   readonly guid: string;
 }
-declare const ChromeUtils: { importESModule<Name extends keyof Insides>(name: Name): Insides[Name] };
+declare const ChromeUtils: { importESModule<Name extends keyof FirefoxModules>(name: Name): FirefoxModules[Name] };
 declare const Ci: Readonly<Record<string, { readonly COMPRESSION_NONE: number }>>;
 declare const Cc: Readonly<Record<string, { createInstance(type: object | undefined): unknown }>>;
 declare const IOUtils: { writeUTF8(path: string, text: string): Promise<number> };
@@ -158,12 +158,12 @@ async function isAddonDisabled(id: string): Promise<boolean | undefined> {
 }
 
 function watchRequests(): void {
-  const asked: string[] = [];
-  Object.assign(globalThis, { askedOfStorage: asked });
+  const requests: string[] = [];
+  Object.assign(globalThis, { askedOfStorage: requests });
   Services.obs.addObserver((subject) => {
     const { requestMethod, URI } = subject.QueryInterface(Ci['nsIHttpChannel']);
     const [, path] = /^\/1\.5\/\d+(\/storage[^?]*)/.exec(URI.pathQueryRef) ?? [];
-    if (path !== undefined && requestMethod !== 'GET') asked.push(`${requestMethod} ${path}`);
+    if (path !== undefined && requestMethod !== 'GET') requests.push(`${requestMethod} ${path}`);
   }, 'http-on-modify-request');
 }
 

@@ -30,8 +30,8 @@ export interface Reply {
   readonly lastModified: number | undefined;
 }
 
-const REFUSED: Reply = { status: 400, lastModified: undefined };
-const UNKNOWN: Reply = { status: 404, lastModified: undefined };
+const BAD_REQUEST: Reply = { status: 400, lastModified: undefined };
+const NOT_FOUND: Reply = { status: 404, lastModified: undefined };
 
 interface StoredRecord {
   readonly payload: string;
@@ -103,30 +103,30 @@ export function createModel(now: () => number) {
   const answer = (request: Request): Reply => {
     const lastModified = conditionTime(request);
     const isChanged = request.unmodifiedSince !== undefined && lastModified > request.unmodifiedSince;
-    return isChanged ? { status: 412, lastModified } : ANSWERS[request.kind](request);
+    return isChanged ? { status: 412, lastModified } : HANDLERS[request.kind](request);
   };
-  const ANSWERS: Readonly<Record<Request['kind'], (request: Request) => Reply>> = {
+  const HANDLERS: Readonly<Record<Request['kind'], (request: Request) => Reply>> = {
     put: ({ collection, changes }) => write(collection, byId(changes)),
     post: ({ collection, changes }) => write(collection, byId(changes)),
     begin: ({ collection, changes }) => {
       batches.push({ collection, startedAt: now(), changes: new Map() });
-      return ANSWERS.add({ kind: 'add', collection, changes, batch: batches.length - 1, unmodifiedSince: undefined });
+      return HANDLERS.add({ kind: 'add', collection, changes, batch: batches.length - 1, unmodifiedSince: undefined });
     },
     add: ({ collection, changes, batch: number }) => {
       const batch = openBatch(number, collection);
-      if (batch === undefined) return REFUSED;
+      if (batch === undefined) return BAD_REQUEST;
       fill(batch, changes);
       return { status: 202, lastModified: modifiedOf(collection) };
     },
     commit: ({ collection, changes, batch: number }) => {
       const batch = openBatch(number, collection);
-      if (batch === undefined) return REFUSED;
+      if (batch === undefined) return BAD_REQUEST;
       fill(batch, changes);
       batches[number] = undefined;
       return write(collection, batch.changes);
     },
     deleteRecord: ({ collection, changes }) =>
-      find(collection, changes[0]?.id ?? '') === undefined ? UNKNOWN : deleteRecords(collection, changes),
+      find(collection, changes[0]?.id ?? '') === undefined ? NOT_FOUND : deleteRecords(collection, changes),
     deleteRecords: ({ collection, changes }) => deleteRecords(collection, changes),
     deleteCollection: ({ collection }) => {
       store.collections.delete(collection);

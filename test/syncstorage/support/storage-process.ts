@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { SigningSecret } from '../../../app/assignments/signing-secret.ts';
-import { type Answer, type Ask, authorizationOf, NODE, SECRET, tokenOf } from './storage-service.ts';
+import { authorizationOf, NODE, SECRET, type SendRequest, type StorageResponse, tokenOf } from './storage-service.ts';
 
 const PROGRAM = 'app/syncstorage/main.ts';
 
@@ -13,7 +13,7 @@ export interface StorageProcess {
   /** The path of the records database. */
   readonly file: string;
   /** Returns a user's request function, which rejects if the service dies before responding. */
-  user(uid: number): Ask;
+  user(uid: number): SendRequest;
   /** Kills the process with SIGKILL. */
   kill(): Promise<void>;
   /** Restarts the process after a kill. */
@@ -64,7 +64,7 @@ export async function startStorageProcess(): Promise<StorageProcess> {
   await start();
   return {
     file,
-    user: (uid) => (method, path, options) => ask(url, { uid, method, path, ...options }),
+    user: (uid) => (method, path, options) => send(url, { uid, method, path, ...options }),
     kill: async () => void (await end('SIGKILL')),
     start,
     limitFiles: (bytes) =>
@@ -82,10 +82,10 @@ function ended(child: ChildProcess): Promise<number | null> {
   return new Promise((resolve) => child.once('exit', resolve));
 }
 
-async function ask(
+async function send(
   url: string,
-  { uid, method, path, body, headers }: { uid: number; method: string; path: string } & Parameters<Ask>[2],
-): Promise<Answer> {
+  { uid, method, path, body, headers }: { uid: number; method: string; path: string } & Parameters<SendRequest>[2],
+): Promise<StorageResponse> {
   const resource = `/1.5/${uid}${path}`;
   const response = await fetch(url + resource, {
     method,

@@ -20,7 +20,7 @@ export const SECRET = '0123456789abcdef0123456789abcdef';
 /** The initial time of the fake clock, in ms since the epoch. */
 export const START = 1_700_000_000_000;
 
-export interface Answer {
+export interface StorageResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | string[] | number | undefined>>;
   readonly text: string;
@@ -28,11 +28,11 @@ export interface Answer {
 }
 
 /** Sends a signed request to a path under the user's endpoint, such as `/info/collections`. */
-export type Ask = (
+export type SendRequest = (
   method: 'GET' | 'PUT' | 'POST' | 'DELETE' | 'PATCH',
   path: string,
   options?: { readonly body?: unknown; readonly headers?: Readonly<Record<string, string>> },
-) => Promise<Answer>;
+) => Promise<StorageResponse>;
 
 interface ServiceOptions {
   /** The per-user quota. */
@@ -85,7 +85,7 @@ export function openStorageService(options: ServiceOptions = {}) {
     database,
     writer,
     clean: cleaner.clean,
-    user: (uid: number): Ask => userOf(uid, { app, clock }),
+    user: (uid: number): SendRequest => userOf(uid, { app, clock }),
     close: async () => {
       await app.close();
       database.close();
@@ -95,7 +95,7 @@ export function openStorageService(options: ServiceOptions = {}) {
 
 export type StorageService = ReturnType<typeof openStorageService>;
 
-function userOf(uid: number, { app, clock }: Pick<StorageService, 'app' | 'clock'>): Ask {
+function userOf(uid: number, { app, clock }: Pick<StorageService, 'app' | 'clock'>): SendRequest {
   const token = tokenOf({ uid });
   return async (method, path, { body, headers = {} } = {}) => {
     const url = `/1.5/${uid}${path}`;

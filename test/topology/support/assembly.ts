@@ -20,7 +20,7 @@ const SOURCES = [
 ];
 const FOLDER = '.build/topology-tests';
 /** No test run takes this long, so an older directory is no longer in use. */
-const LEFT_OVER_MS_MIN = 3_600_000;
+const STALE_AFTER_MS = 3_600_000;
 
 /** A release hash that differs from the default of `sharedStacks`, to simulate a code change. */
 export const OTHER_RELEASE = '1'.repeat(64);
@@ -73,7 +73,7 @@ function write(program: string, folder: string, contentHash: string): void {
 function removeLeftOver(): void {
   for (const name of readdirSync(FOLDER)) {
     const folder = join(FOLDER, name);
-    if (Date.now() - (statSync(folder, { throwIfNoEntry: false })?.mtimeMs ?? 0) > LEFT_OVER_MS_MIN) {
+    if (Date.now() - (statSync(folder, { throwIfNoEntry: false })?.mtimeMs ?? 0) > STALE_AFTER_MS) {
       rmSync(folder, { recursive: true, force: true });
     }
   }

@@ -1,7 +1,7 @@
 /** Derives from IAM policies which AWS service endpoints each instance calls. */
 
 import { keyOf } from '../../../operator/assembly.ts';
-import type { Machines } from '../../../tools/topology/machines.ts';
+import type { Instances } from '../../../tools/topology/machines.ts';
 import type { Topology } from '../../../tools/topology/model.ts';
 import type { IamRole, Statement } from '../../../tools/topology/roles.ts';
 
@@ -39,7 +39,7 @@ export function servicesCalled({ description, statements, managedPolicies }: Iam
 }
 
 /** Returns the instances' IAM role. @throws RangeError if it is not in these stacks. */
-export function roleOf({ roles }: Topology, { key, iamRole }: Machines): IamRole {
+export function roleOf({ roles }: Topology, { key, iamRole }: Instances): IamRole {
   const role = roles.find((one) => iamRole !== undefined && one.key === keyOf(iamRole));
   if (role === undefined) throw new RangeError(`${key} has no IAM role in these stacks`);
   return role;

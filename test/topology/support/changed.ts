@@ -66,7 +66,7 @@ export function resourceIn(template: Draft, type: string, text: string): DraftRe
  * Edits the user data of the launch template whose JSON contains the text. @throws RangeError if the script lacks
  * `from`.
  */
-export function retellMachine(template: Draft, text: string, { from, to }: { from: string; to: string }): void {
+export function editUserData(template: Draft, text: string, { from, to }: { from: string; to: string }): void {
   const { LaunchTemplateData: data } = resourceIn(template, 'AWS::EC2::LaunchTemplate', text).Properties;
   const launch = data as { UserData: TemplateValue };
   const script = scriptOf(launch.UserData);

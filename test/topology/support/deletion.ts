@@ -1,12 +1,12 @@
 /** Simulates an environment's nightly teardown, including imports that block a deletion. */
 
-import { type AssembledStack, members, resourcesOf } from '../../../operator/assembly.ts';
+import { type AssembledStack, asObject, resourcesOf } from '../../../operator/assembly.ts';
 import type { StackReference } from './stack-graph.ts';
 
 const DAY_MINUTES = 1440;
 const HOUR_MINUTES = 60;
 
-export interface Pass {
+export interface DeletionAttempt {
   /** The stack that owns the schedule. Deleting it cancels its remaining attempts. */
   readonly by: string;
   readonly stack: string;
@@ -15,11 +15,11 @@ export interface Pass {
 }
 
 /** Lists one night's scheduled deletion attempts in order. @throws RangeError for any other kind of schedule. */
-export function readPasses(stacks: readonly AssembledStack[]): readonly Pass[] {
+export function readDeletionAttempts(stacks: readonly AssembledStack[]): readonly DeletionAttempt[] {
   const schedules = resourcesOf(stacks, 'AWS::Scheduler::Schedule').map(({ stack: { name: by }, id, resource }) => {
     const { ScheduleExpression: cron, Target: target } = resource.Properties ?? {};
     const [, minutes, hours] = /^cron\(([\d,]+) ([\d,]+) \* \* \? \*\)$/.exec(String(cron)) ?? [];
-    const { StackName: stack } = JSON.parse(String(members(target)['Input'] ?? '{}')) as { StackName?: string };
+    const { StackName: stack } = JSON.parse(String(asObject(target)['Input'] ?? '{}')) as { StackName?: string };
     if (minutes === undefined || hours === undefined || stack === undefined) {
       throw new RangeError(
         `${by}/${id}: got ${String(cron)} for ${stack}, allowed: minutes and hours, every day, for a stack`,
@@ -41,11 +41,11 @@ function timeOf(hour: string, minute: string): number {
   return Number(hour) * HOUR_MINUTES + Number(minute);
 }
 
-export interface Night {
+export interface TeardownOptions {
   /** How long a stack's deletion takes. Its imports stay in use until then. */
   readonly minutesToGo: (stack: string) => number;
   /** Selects attempts that fail, as during an AWS outage. @default none */
-  readonly fails?: (pass: Pass) => boolean;
+  readonly fails?: (pass: DeletionAttempt) => boolean;
 }
 
 /**
@@ -55,19 +55,19 @@ export interface Night {
 export function stacksLeft(
   stacks: readonly AssembledStack[],
   references: readonly StackReference[],
-  passes: readonly Pass[],
-  { minutesToGo, fails = () => false }: Night,
+  passes: readonly DeletionAttempt[],
+  { minutesToGo, fails = () => false }: TeardownOptions,
 ): readonly string[] {
-  const goneAt = new Map<string, number>();
-  const isThere = (stack: string, minute: number) => (goneAt.get(stack) ?? Number.POSITIVE_INFINITY) > minute;
+  const deletedAt = new Map<string, number>();
+  const exists = (stack: string, minute: number) => (deletedAt.get(stack) ?? Number.POSITIVE_INFINITY) > minute;
   for (const pass of passes) {
     const { by, stack, minute } = pass;
-    if (goneAt.has(stack) || !isThere(by, minute) || fails(pass)) continue;
-    const users = references.filter(
+    if (deletedAt.has(stack) || !exists(by, minute) || fails(pass)) continue;
+    const importers = references.filter(
       ({ kind, to, from }) => kind === 'strong' && to.name === stack && from.name !== stack,
     );
-    if (users.some(({ from }) => isThere(from.name, minute))) continue;
-    goneAt.set(stack, minute + minutesToGo(stack));
+    if (importers.some(({ from }) => exists(from.name, minute))) continue;
+    deletedAt.set(stack, minute + minutesToGo(stack));
   }
-  return stacks.map(({ name }) => name).filter((name) => !goneAt.has(name));
+  return stacks.map(({ name }) => name).filter((name) => !deletedAt.has(name));
 }

@@ -1,13 +1,13 @@
 /** Computes which Cassandra quorums survive an outage. */
 
-import { carries } from '../../../tools/topology/flows.ts';
+import { allowsPort } from '../../../tools/topology/flows.ts';
 import type { Topology } from '../../../tools/topology/model.ts';
 import type { RingNode } from '../../../tools/topology/ring.ts';
 
 const STORAGE_PORT = 7000;
 
 /** The failed zones, regions and links. */
-export interface Loss {
+export interface Outage {
   readonly zones?: readonly string[];
   readonly regions?: readonly string[];
   /** Pairs of regions that cannot reach each other, in either direction. */
@@ -30,7 +30,7 @@ interface Quorums {
 export function quorumsAfter(
   nodes: readonly RingNode[],
   flows: Topology['flows'],
-  { zones = [], regions = [], links = [] }: Loss,
+  { zones = [], regions = [], links = [] }: Outage,
 ): Readonly<Record<string, Quorums>> {
   const byCentre = Map.groupBy(nodes, ({ dataCentre }) => dataCentre);
   const centres = [...byCentre.keys()];
@@ -43,8 +43,8 @@ export function quorumsAfter(
   const isLinked = (here: string, there: string) =>
     here === there ||
     (!links.some((link) => link.includes(here) && link.includes(there)) &&
-      speak(byCentre.get(here), byCentre.get(there), flows) &&
-      speak(byCentre.get(there), byCentre.get(here), flows));
+      canConnect(byCentre.get(here), byCentre.get(there), flows) &&
+      canConnect(byCentre.get(there), byCentre.get(here), flows));
   const all = centres.map((centre) => replicasOf(byCentre.get(centre) ?? [])).reduce((sum, count) => sum + count, 0);
   const serving = centres.filter((centre) => byCentre.get(centre)?.every((node) => !node.holdsClaimsOnly));
   return Object.fromEntries(
@@ -58,10 +58,10 @@ export function quorumsAfter(
   );
 }
 
-function speak(from: readonly RingNode[] = [], to: readonly RingNode[] = [], flows: Topology['flows']): boolean {
+function canConnect(from: readonly RingNode[] = [], to: readonly RingNode[] = [], flows: Topology['flows']): boolean {
   return from.every(({ group: here }) =>
     to.every(({ group: there }) =>
-      flows.some((flow) => flow.from === here && flow.to === there && carries(flow, STORAGE_PORT)),
+      flows.some((flow) => flow.from === here && flow.to === there && allowsPort(flow, STORAGE_PORT)),
     ),
   );
 }

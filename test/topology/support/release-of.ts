@@ -3,11 +3,11 @@
 import { RELEASE_OF_SOURCES } from '../../../lib/machine/readable-settings.ts';
 import { releaseIn } from '../../../regions/releases.ts';
 import type { RecordedRelease } from '../../../regions/schema.ts';
-import type { Machines } from '../../../tools/topology/machines.ts';
+import type { Instances } from '../../../tools/topology/machines.ts';
 import { fixtureEnvironments } from '../../fixtures/environments.ts';
 
 /** Images baked during a deploy contain the working tree's release. */
-export function releaseOf({ imageId }: Pick<Machines, 'imageId'>): RecordedRelease {
+export function releaseOf({ imageId }: Pick<Instances, 'imageId'>): RecordedRelease {
   const { recordedImages, releases } = fixtureEnvironments();
   const images = [...recordedImages.service, ...recordedImages.ring];
   const recorded = images.find(({ amis }) => Object.values(amis).includes(imageId));

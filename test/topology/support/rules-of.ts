@@ -8,9 +8,10 @@ import type { Rule } from '../../../tools/topology/security-groups.ts';
  * their description, prefixed with the stack name if they are in another stack.
  * @throws RangeError unless the stack has exactly one group with that description.
  */
-export function rulesOf({ groups }: Topology, stackName: string, bearer: string): readonly string[] {
-  const [group, ...others] = groups.filter(({ stack, name }) => stack.name === stackName && name === bearer);
-  if (group === undefined || others.length > 0) throw new RangeError(`${stackName} must have one group of ${bearer}`);
+export function rulesOf({ groups }: Topology, stackName: string, description: string): readonly string[] {
+  const [group, ...others] = groups.filter(({ stack, name }) => stack.name === stackName && name === description);
+  if (group === undefined || others.length > 0)
+    throw new RangeError(`${stackName} must have one group of ${description}`);
   const peerOf = ({ peer }: Rule) => {
     if ('cidr' in peer) return peer.cidr;
     if ('prefixList' in peer) return peer.prefixList;

@@ -1,7 +1,7 @@
 /** Finds cross-stack references and dependency cycles. */
 
-import { type AssembledStack, items, members, type TemplateValue } from '../../../operator/assembly.ts';
-import type { Target, Values } from '../../../tools/topology/values.ts';
+import { type AssembledStack, asArray, asObject, type TemplateValue } from '../../../operator/assembly.ts';
+import type { Target, ValueResolver } from '../../../tools/topology/values.ts';
 
 export interface StackReference {
   readonly from: AssembledStack;
@@ -15,11 +15,11 @@ export interface StackReference {
 }
 
 /** Lists the distinct cross-stack references. */
-export function readReferences(stacks: readonly AssembledStack[], values: Values): readonly StackReference[] {
+export function readReferences(stacks: readonly AssembledStack[], values: ValueResolver): readonly StackReference[] {
   return stacks.flatMap((from) => {
     const written = new Map(intrinsicsIn(from).map((value) => [JSON.stringify(value), value]));
     return [...written.values()].map((value): StackReference => {
-      const kind = 'Fn::ImportValue' in members(value) ? 'strong' : 'weak';
+      const kind = 'Fn::ImportValue' in asObject(value) ? 'strong' : 'weak';
       const to = stacks.find(({ name }) => name === ownerOf(value, from, stacks));
       if (to === undefined)
         throw new RangeError(`${from.name} refers to a stack that does not exist: ${JSON.stringify(value)}`);
@@ -31,11 +31,11 @@ export function readReferences(stacks: readonly AssembledStack[], values: Values
 /** Returns the stack names along a dependency cycle, or `[]` if there is none. */
 export function findCycle(needs: ReadonlyMap<string, readonly string[]>): readonly string[] {
   const done = new Set<string>();
-  const visit = (name: string, above: readonly string[]): readonly string[] => {
-    if (above.includes(name)) return [...above.slice(above.indexOf(name)), name];
+  const visit = (name: string, path: readonly string[]): readonly string[] => {
+    if (path.includes(name)) return [...path.slice(path.indexOf(name)), name];
     if (done.has(name)) return [];
     for (const needed of needs.get(name) ?? []) {
-      const cycle = visit(needed, [...above, name]);
+      const cycle = visit(needed, [...path, name]);
       if (cycle.length > 0) return cycle;
     }
     done.add(name);
@@ -49,11 +49,11 @@ export function findCycle(needs: ReadonlyMap<string, readonly string[]>): readon
 }
 
 function ownerOf(value: TemplateValue, from: AssembledStack, stacks: readonly AssembledStack[]): string | undefined {
-  const { 'Fn::ImportValue': imported, 'Fn::GetStackOutput': read } = members(value);
-  if (read !== undefined) return String(members(read)['StackName']);
-  const near = stacks.filter(({ account, region }) => account === from.account && region === from.region);
-  return near.find(({ template }) =>
-    Object.values(template.Outputs ?? {}).some(({ Export: exported }) => members(exported)['Name'] === imported),
+  const { 'Fn::ImportValue': imported, 'Fn::GetStackOutput': read } = asObject(value);
+  if (read !== undefined) return String(asObject(read)['StackName']);
+  const sameRegion = stacks.filter(({ account, region }) => account === from.account && region === from.region);
+  return sameRegion.find(({ template }) =>
+    Object.values(template.Outputs ?? {}).some(({ Export: exported }) => asObject(exported)['Name'] === imported),
   )?.name;
 }
 
@@ -61,9 +61,9 @@ function ownerOf(value: TemplateValue, from: AssembledStack, stacks: readonly As
 function intrinsicsIn({ template }: AssembledStack): readonly TemplateValue[] {
   const found: TemplateValue[] = [];
   const visit = (value: TemplateValue | undefined): void => {
-    if (Array.isArray(value)) for (const one of items(value)) visit(one);
+    if (Array.isArray(value)) for (const one of asArray(value)) visit(one);
     else {
-      const object = members(value);
+      const object = asObject(value);
       if ('Fn::ImportValue' in object || 'Fn::GetStackOutput' in object) found.push(object);
       else for (const one of Object.values(object)) visit(one);
     }

@@ -15,7 +15,7 @@ import {
   TooManyHashes,
 } from '../../../app/webhead/stretcher/client.ts';
 import { type StretcherProcess, startStretcher } from '../../../app/webhead/stretcher/process.ts';
-import { processesBelow } from '../../support/processes.ts';
+import { descendantProcesses } from '../../support/processes.ts';
 import { SILENT } from '../../support/store-fixture.ts';
 import { until } from '../../support/until.ts';
 
@@ -49,13 +49,13 @@ afterAll(async () => {
   await stretcherProcess?.stop();
 }, START_MS);
 
-const waitingFor = () => new AbortController().signal;
+const neverAborted = () => new AbortController().signal;
 
 /** Retries until the stretcher responds. */
 async function serving() {
   for (;;) {
     try {
-      return await stretcher.stretch({ ...VECTOR, signal: waitingFor() });
+      return await stretcher.stretch({ ...VECTOR, signal: neverAborted() });
     } catch (error) {
       if (!(error instanceof StretcherBusy)) throw error;
       await new Promise((resolve) => setTimeout(resolve, 50));
@@ -64,7 +64,7 @@ async function serving() {
 }
 
 test('matches the protocol test vector', async () => {
-  expect(await stretcher.stretch({ ...VECTOR, signal: waitingFor() })).toEqual({
+  expect(await stretcher.stretch({ ...VECTOR, signal: neverAborted() })).toEqual({
     authSalt: VECTOR.authSalt,
     verifierVersion: 2,
     verifyHash: VECTOR_VERIFY_HASH,
@@ -73,14 +73,14 @@ test('matches the protocol test vector', async () => {
 });
 
 test('a fourth call rejects while three are pending', async () => {
-  const asked = Array.from({ length: 3 }, () => stretcher.stretch({ ...VECTOR, signal: waitingFor() }));
-  const fourth = stretcher.stretch({ ...VECTOR, signal: waitingFor() });
-  await expect(Promise.race([...asked, fourth])).rejects.toThrow(StretcherBusy);
-  expect(await Promise.all(asked)).toHaveLength(3);
+  const pending = Array.from({ length: 3 }, () => stretcher.stretch({ ...VECTOR, signal: neverAborted() }));
+  const fourth = stretcher.stretch({ ...VECTOR, signal: neverAborted() });
+  await expect(Promise.race([...pending, fourth])).rejects.toThrow(StretcherBusy);
+  expect(await Promise.all(pending)).toHaveLength(3);
 });
 
 test('a site that fills the queue loses its newest call to another site', async () => {
-  const ask = (site: string) => stretcher.stretch({ ...VECTOR, signal: waitingFor(), site });
+  const ask = (site: string) => stretcher.stretch({ ...VECTOR, signal: neverAborted(), site });
   const results = await Promise.allSettled(['a', 'a', 'a', 'b'].map(ask));
   expect(results.map((result) => (result.status === 'rejected' ? result.reason : 'ok'))).toEqual([
     'ok',
@@ -92,7 +92,7 @@ test('a site that fills the queue loses its newest call to another site', async 
 
 test('cancels a queued hash when the client disconnects', async () => {
   const gone = new AbortController();
-  const first = stretcher.stretch({ ...VECTOR, signal: waitingFor() });
+  const first = stretcher.stretch({ ...VECTOR, signal: neverAborted() });
   const dropped = stretcher.stretch({ ...VECTOR, signal: gone.signal });
   gone.abort();
   await expect(dropped).rejects.toThrow('the client disconnected');
@@ -100,15 +100,17 @@ test('cancels a queued hash when the client disconnects', async () => {
 });
 
 test('reports a missing stretcher as busy', async () => {
-  const nobody = connectStretcher({ socketPath: '/nonexistent/socket', waitMsMax: 1000, callsMax: 1 });
-  await expect(nobody.stretch({ ...VECTOR, signal: waitingFor() })).rejects.toThrow(StretcherBusy);
-  await nobody.close();
+  const unreachable = connectStretcher({ socketPath: '/nonexistent/socket', waitMsMax: 1000, callsMax: 1 });
+  await expect(unreachable.stretch({ ...VECTOR, signal: neverAborted() })).rejects.toThrow(StretcherBusy);
+  await unreachable.close();
 });
 
 test(
   'restarts a crashed stretcher',
   async () => {
-    const [child] = (await processesBelow(process.pid)).filter(({ command }) => command.includes('stretcher/main'));
+    const [child] = (await descendantProcesses(process.pid)).filter(({ command }) =>
+      command.includes('stretcher/main'),
+    );
     process.kill(child?.pid ?? 0, 'SIGKILL');
     expect((await serving()).verifyHash).toBe(VECTOR_VERIFY_HASH);
   },
@@ -116,14 +118,14 @@ test(
 );
 
 test('retries if the process cannot be spawned', async () => {
-  const told: string[] = [];
-  const log = pino({}, { write: (line: string) => void told.push(JSON.parse(line).err?.code) });
+  const errorCodes: string[] = [];
+  const log = pino({}, { write: (line: string) => void errorCodes.push(JSON.parse(line).err?.code) });
   // This path makes fork throw synchronously, as it does when the system is out of memory.
   const options = { program: '\0', threads: 1, waitingMax: 1, waitMsMax: 1, log };
   const unstarted = await startStretcher(options);
-  await until('a second attempt', () => told.length >= 2);
+  await until('a second attempt', () => errorCodes.length >= 2);
   await unstarted.stop();
-  expect(told.slice(0, 2)).toEqual(['ERR_INVALID_ARG_VALUE', 'ERR_INVALID_ARG_VALUE']);
+  expect(errorCodes.slice(0, 2)).toEqual(['ERR_INVALID_ARG_VALUE', 'ERR_INVALID_ARG_VALUE']);
 });
 
 test(

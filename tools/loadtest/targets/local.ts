@@ -6,7 +6,7 @@ import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import * as z from 'zod';
-import { createPrivateHalf } from '../../../app/loadtest/assertion-maker.ts';
+import { generateDsaPrivateKeyHex } from '../../../app/loadtest/assertion-maker.ts';
 import { measureSpeed } from '../../../app/loadtest/speed.ts';
 import { isLoopback, withoutBrackets } from '../../../app/platform/addresses.ts';
 import { NO_TOKEN_SERVER_PATH } from '../../../app/platform/no-token-server.ts';
@@ -41,7 +41,7 @@ export function boxTarget(): Target {
       const folder = await mkdtemp(join(tmpdir(), 'picl-idp-loadtest-'));
       context.defer(() => rm(folder, { recursive: true, force: true }));
       const [data, secretFile] = [join(folder, 'data'), join(folder, 'seed.json')];
-      await writeFile(secretFile, JSON.stringify({ x: createPrivateHalf() }), { mode: 0o600 });
+      await writeFile(secretFile, JSON.stringify({ x: generateDsaPrivateKeyHex() }), { mode: 0o600 });
       const secret = `file:${secretFile}`;
       context.say('starting a box');
       const { pid, ...urls } = await startBox(data, context);

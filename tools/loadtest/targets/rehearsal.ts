@@ -5,20 +5,20 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { primaryRegion } from '../../../regions/derived.ts';
 import { loadEnvironment } from '../../../regions/environments.ts';
-import { ask } from '../../rehearse/console/client.ts';
-import { FOLDER, readPid } from '../../rehearse/console/place.ts';
+import { sendConsoleRequest } from '../../rehearse/console/client.ts';
+import { RUNTIME_DIRECTORY, readPid } from '../../rehearse/console/place.ts';
 import type { Status } from '../../rehearse/console/protocol.ts';
 import { cgroupOf } from '../../rehearse/machines/container.ts';
-import { withoutOwnSettings } from '../../rehearse/own-settings.ts';
-import { SHARED_FOLDER, waysInto } from '../../rehearse/room.ts';
+import { sandboxEnvironment } from '../../rehearse/own-settings.ts';
+import { nsenterArguments, SHARED_FOLDER } from '../../rehearse/room.ts';
 import { cpuFromCounters } from './cpu.ts';
 import { environmentTarget } from './environment.ts';
 import type { Target } from './target.ts';
 
-export const IS_INSIDE_REHEARSAL = FOLDER === SHARED_FOLDER;
+export const IS_INSIDE_REHEARSAL = RUNTIME_DIRECTORY === SHARED_FOLDER;
 
 async function readStatus(): Promise<Status> {
-  const status = (await ask({ command: 'status' }, () => undefined)) as Status;
+  const status = (await sendConsoleRequest({ command: 'status' }, () => undefined)) as Status;
   if (!status.isReady) throw new Error(`the rehearsal is not ready yet: ${status.step}`);
   return status;
 }
@@ -26,7 +26,7 @@ async function readStatus(): Promise<Status> {
 export async function rehearsalTarget(): Promise<Target> {
   const environment = loadEnvironment((await readStatus()).environment);
   return environmentTarget(environment, {
-    breakNetwork: (fault) => ask(fault, () => undefined),
+    breakNetwork: (fault) => sendConsoleRequest(fault, () => undefined),
     measureCpu: cpuFromCounters(async () => {
       const { machines } = await readStatus();
       const running = machines.filter(
@@ -47,11 +47,11 @@ export async function rehearsalTarget(): Promise<Target> {
 export async function rerunInRehearsal(signal: AbortSignal): Promise<number> {
   const { operatorEnvironment } = await readStatus();
   const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
-  const child = spawn('nsenter', [...waysInto(readPid()), `--wdns=${process.cwd()}`, ...command], {
+  const child = spawn('nsenter', [...nsenterArguments(readPid()), `--wdns=${process.cwd()}`, ...command], {
     stdio: ['pipe', 'inherit', 'inherit'],
     // Ctrl-C would kill nsenter before the inner command has cleaned up.
     detached: true,
-    env: { ...withoutOwnSettings(process.env), ...operatorEnvironment, PICL_IDP_REHEARSAL: SHARED_FOLDER },
+    env: { ...sandboxEnvironment(process.env), ...operatorEnvironment, PICL_IDP_REHEARSAL: SHARED_FOLDER },
   });
   signal.addEventListener('abort', () => child.stdin.end());
   const [code] = await once(child, 'close');

@@ -5,15 +5,15 @@ import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
-import type { ProofContext } from '../proof-row.ts';
-import { everyRegion, type RingNode } from '../ring/plan.ts';
+import type { ScenarioContext } from '../proof-row.ts';
+import { everyRegion, type TestNode } from '../ring/plan.ts';
 
 /** Prefix of command output in progress messages. */
 export const COMMAND_MARK = '> ';
 
 interface CommandOptions {
   /** Extra nodes to include in the cluster plan. @default - none */
-  readonly beside?: readonly RingNode[];
+  readonly beside?: readonly TestNode[];
   /** Sends SIGINT when an output line contains this text. @default - the command runs to completion */
   readonly stopAt?: string;
 }
@@ -23,8 +23,8 @@ interface CommandOptions {
  * @returns the duration in seconds.
  * @throws Error with the command's stderr, unless it succeeds or is interrupted as requested.
  */
-export async function operate(
-  { environment: { ring }, progress }: Pick<ProofContext, 'environment' | 'progress'>,
+export async function runOperatorCommand(
+  { environment: { ring }, progress }: Pick<ScenarioContext, 'environment' | 'progress'>,
   command: string,
   { beside = [], stopAt }: CommandOptions = {},
 ): Promise<number> {
@@ -41,8 +41,8 @@ export async function operate(
     progress(`${COMMAND_MARK}${line}`);
     if (stopAt !== undefined && line.includes(stopAt) && !child.killed) child.kill('SIGINT');
   });
-  const [said, [code]] = await Promise.all([text(child.stderr), once(child, 'close')]);
+  const [stderr, [code]] = await Promise.all([text(child.stderr), once(child, 'close')]);
   if (stopAt === undefined ? code !== 0 : !child.killed)
-    throw new Error(`picl-idp ${command} exited with ${code}: ${said}`);
+    throw new Error(`picl-idp ${command} exited with ${code}: ${stderr}`);
   return Math.round((performance.now() - begunAt) / 1000);
 }

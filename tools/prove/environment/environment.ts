@@ -8,25 +8,25 @@ import { pino } from 'pino';
 import { openStore, type Store } from '../../../app/storage/open.ts';
 import { fenceAndPrint } from '../../../operator/region/fence.ts';
 import { hintsHeldBy } from '../ring/management.ts';
-import type { Ring } from '../ring/ring.ts';
+import type { TestCluster } from '../ring/ring.ts';
 import { type Services, startServices } from '../services/services.ts';
 import type { Random } from '../workload/random.ts';
-import { machineClock, type Testbed } from '../workload/testbed.ts';
+import { realClock, type Testbed } from '../workload/testbed.ts';
 import { withRetries } from '../workload/with-retries.ts';
 import { createKilling, type Killing, type KillingOptions } from './killing.ts';
 import { type Operator, openOperator } from './operator.ts';
-import { openWithShortClocks, type ShortClocks } from './short-clocks.ts';
+import { openWithShortTtls, type ShortTtlStore } from './short-clocks.ts';
 import { type Witness, witnessOf } from './witness.ts';
 
-export interface ProofEnvironment {
-  readonly ring: Ring;
+export interface ScenarioEnvironment {
+  readonly ring: TestCluster;
   /** The two serving regions. Scenarios that lose a region lose the second. */
   readonly regions: readonly [string, string];
   readonly witness: Witness;
   /** Returns a region's connected dbwriter store. @param options `aheadMs` sets its clock ahead. */
   store(region: string, options?: { readonly aheadMs?: number }): Promise<Store>;
   /** Returns a region's store with TTLs of seconds instead of years. */
-  shortClocks(region: string): Promise<ShortClocks>;
+  shortClocks(region: string): Promise<ShortTtlStore>;
   /** The stores of both regions, for a workload. */
   testbed(random: Random): Promise<Testbed>;
   /** Returns a region's operator session. It reads at LOCAL_QUORUM, ignores fences and makes no confirmation reads. */
@@ -48,14 +48,14 @@ export const SESSION_IDLE_MS = 28 * 86_400_000;
 const SILENT = pino({ level: 'silent' });
 const QUIET = { log: () => undefined, error: () => undefined };
 /** Services poll for fences every two seconds, and are guaranteed to see one within five. */
-const FENCE_KNOWN_MS = 5000;
-const HINTS_MS_MAX = 180_000;
+const FENCE_PROPAGATION_MS = 5000;
+const HINTS_TIMEOUT_MS = 180_000;
 const POLL_MS = 500;
 const PROBES_MAX = 3;
 
-type ProofEnvironmentOptions = Pick<KillingOptions, 'killsMax'> & { readonly ring: Ring };
+type ScenarioEnvironmentOptions = Pick<KillingOptions, 'killsMax'> & { readonly ring: TestCluster };
 
-export async function openEnvironment({ ring, ...killing }: ProofEnvironmentOptions): Promise<ProofEnvironment> {
+export async function openEnvironment({ ring, ...killing }: ScenarioEnvironmentOptions): Promise<ScenarioEnvironment> {
   const [first, second] = new Set(ring.nodes.map(({ dataCentre }) => dataCentre));
   if (first === undefined || second === undefined)
     throw new RangeError('fault-injection tests need a cluster with two regions');
@@ -86,21 +86,21 @@ export async function openEnvironment({ ring, ...killing }: ProofEnvironmentOpti
       now: () => Date.now() + aheadMs,
       log: SILENT,
     });
-  const openAnswering = async (region: string, aheadMs: number): Promise<Store> => {
+  const openAndPing = async (region: string, aheadMs: number): Promise<Store> => {
     const opened = open(region, { aheadMs });
     await withRetries(() => opened.ping());
     return opened;
   };
-  const store: ProofEnvironment['store'] = (region, { aheadMs = 0 } = {}) => {
+  const store: ScenarioEnvironment['store'] = (region, { aheadMs = 0 } = {}) => {
     const name = `${region} ${aheadMs}`;
-    const opened = stores.get(name) ?? openAnswering(region, aheadMs);
+    const opened = stores.get(name) ?? openAndPing(region, aheadMs);
     stores.set(name, opened);
     return opened;
   };
 
-  const short = new Map<string, Promise<ShortClocks>>();
-  const shortClocks = (region: string): Promise<ShortClocks> => {
-    const opened = short.get(region) ?? openWithShortClocks(ring, { region, sessionIdleMs: SESSION_IDLE_MS });
+  const short = new Map<string, Promise<ShortTtlStore>>();
+  const shortClocks = (region: string): Promise<ShortTtlStore> => {
+    const opened = short.get(region) ?? openWithShortTtls(ring, { region, sessionIdleMs: SESSION_IDLE_MS });
     short.set(region, opened);
     return opened;
   };
@@ -115,7 +115,7 @@ export async function openEnvironment({ ring, ...killing }: ProofEnvironmentOpti
     shortClocks,
     testbed: async (random) => {
       const regions = await Promise.all([first, second].map(async (name) => ({ name, store: await store(name) })));
-      return { regions, clock: machineClock, random };
+      return { regions, clock: realClock, random };
     },
     startStore: async (region) => {
       const opened = open(region);
@@ -125,7 +125,7 @@ export async function openEnvironment({ ring, ...killing }: ProofEnvironmentOpti
     fence: async (verb) => {
       const options = { ring: ring.file, yes: true, dryRun: false, json: false, assembly: '', reason: 'npm run prove' };
       await fenceAndPrint({ region: second, verb }, options, { output: QUIET, ask: async () => undefined });
-      await wait(FENCE_KNOWN_MS);
+      await wait(FENCE_PROPAGATION_MS);
     },
     startKilling: createKilling(ring, { regions: [first, second], ...killing }),
     services: () => {
@@ -133,7 +133,7 @@ export async function openEnvironment({ ring, ...killing }: ProofEnvironmentOpti
       return services;
     },
     mend: async (progress) => {
-      await repairRing(ring, progress);
+      await recoverCluster(ring, progress);
       await (await services)?.startMissing();
     },
     close: async () => {
@@ -145,7 +145,7 @@ export async function openEnvironment({ ring, ...killing }: ProofEnvironmentOpti
   };
 }
 
-async function repairRing(ring: Ring, progress: (text: string) => void): Promise<void> {
+async function recoverCluster(ring: TestCluster, progress: (text: string) => void): Promise<void> {
   const { cuts, nodes } = await ring.status();
   for (const [one, other] of cuts) await ring.heal(one, other);
   const stateOf = (name: string) => nodes.find((node) => node.name === name)?.state;
@@ -153,18 +153,19 @@ async function repairRing(ring: Ring, progress: (text: string) => void): Promise
   const missing = ring.nodes.filter(({ name }) => stateOf(name) === 'stopped');
   if (missing.length > 0) progress(`starting ${missing.map(({ name }) => name).join(', ')}`);
   await Promise.all(missing.map((node) => ring.start(node)));
-  await ring.together();
+  await ring.waitUntilAllUp();
   await hintsDelivered(ring, progress);
 }
 
 /** Waits until all hints are delivered. @throws Error on timeout. */
-export async function hintsDelivered(ring: Ring, progress: (text: string) => void): Promise<void> {
-  const deadline = Date.now() + HINTS_MS_MAX;
+export async function hintsDelivered(ring: TestCluster, progress: (text: string) => void): Promise<void> {
+  const deadline = Date.now() + HINTS_TIMEOUT_MS;
   for (;;) {
     const held = await Promise.all(ring.nodes.map(hintsHeldBy));
     const left = held.reduce((sum, count) => sum + count, 0);
     if (left === 0) return;
-    if (Date.now() > deadline) throw new Error(`hints for ${left} nodes are still pending after ${HINTS_MS_MAX} ms`);
+    if (Date.now() > deadline)
+      throw new Error(`hints for ${left} nodes are still pending after ${HINTS_TIMEOUT_MS} ms`);
     progress(`waiting for hint delivery to ${left} nodes`);
     await wait(POLL_MS);
   }

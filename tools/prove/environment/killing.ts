@@ -2,18 +2,18 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { unreachableFor } from '../ring/management.ts';
-import type { RingNode } from '../ring/plan.ts';
-import type { Ring } from '../ring/ring.ts';
+import type { TestNode } from '../ring/plan.ts';
+import type { TestCluster } from '../ring/ring.ts';
 import type { Random } from '../workload/random.ts';
 
 /** Maximum delay before a killed node is restarted. */
-const AWAY_MS_MAX = 8000;
+const MAX_DOWNTIME_MS = 8000;
 /**
  * Maximum pause between a node's recovery and the next kill in its region. A starting node uses a full core for half a
  * minute.
  */
-const PEACE_MS_MAX = 60_000;
-const SEEN_MS_MAX = 120_000;
+const MAX_PAUSE_MS = 60_000;
+const GOSSIP_TIMEOUT_MS = 120_000;
 const POLL_MS = 250;
 
 export interface Killing {
@@ -31,31 +31,31 @@ export interface KillingOptions {
 
 /** @returns a function that starts the kills. Concurrent scenarios share them, so that no region loses two nodes. */
 export function createKilling(
-  ring: Ring,
+  ring: TestCluster,
   { regions, killsMax = Number.POSITIVE_INFINITY }: KillingOptions,
 ): (random: Random) => Killing {
   const killers = new Map(regions.map((region) => [region, Promise.resolve()]));
   const left = new Map<string, number>();
-  const goesOn = (region: string) => wantedBy > 0 && (left.get(region) ?? 0) > 0;
+  const shouldContinue = (region: string) => wantedBy > 0 && (left.get(region) ?? 0) > 0;
   let wantedBy = 0;
   let kills = 0;
-  let fault: unknown;
+  let failure: unknown;
   const killIn = async (region: string, random: Random) => {
     const nodes = ring.nodes.filter(({ dataCentre }) => dataCentre === region);
-    while (goesOn(region)) {
+    while (shouldContinue(region)) {
       const node = random.pick(nodes);
       await ring.kill(node);
-      await wait(random.below(AWAY_MS_MAX));
+      await wait(random.below(MAX_DOWNTIME_MS));
       await ring.start(node);
-      await seenBy(node, nodes);
+      await waitUntilSeenUp(node, nodes);
       kills += 1;
       left.set(region, (left.get(region) ?? 0) - 1);
-      const peaceUntil = Date.now() + random.below(PEACE_MS_MAX);
-      while (goesOn(region) && Date.now() < peaceUntil) await wait(POLL_MS);
+      const pauseUntil = Date.now() + random.below(MAX_PAUSE_MS);
+      while (shouldContinue(region) && Date.now() < pauseUntil) await wait(POLL_MS);
     }
   };
   return (random) => {
-    if (wantedBy === 0) fault = undefined;
+    if (wantedBy === 0) failure = undefined;
     wantedBy += 1;
     const before = kills;
     for (const [region, earlier] of killers) {
@@ -64,12 +64,12 @@ export function createKilling(
       killers.set(
         region,
         killing.catch((error: unknown) => {
-          fault = error;
+          failure = error;
         }),
       );
     }
     const killsSince = () => {
-      if (fault !== undefined) throw fault;
+      if (failure !== undefined) throw failure;
       return kills - before;
     };
     return {
@@ -84,14 +84,14 @@ export function createKilling(
 }
 
 /** Waits until the region's other nodes see the node as up. Killing another node before that would break the quorum. */
-async function seenBy(node: RingNode, nodes: readonly RingNode[]): Promise<void> {
+async function waitUntilSeenUp(node: TestNode, nodes: readonly TestNode[]): Promise<void> {
   const others = nodes.filter(({ name }) => name !== node.name);
-  const deadline = Date.now() + SEEN_MS_MAX;
+  const deadline = Date.now() + GOSSIP_TIMEOUT_MS;
   for (;;) {
     const unreachable = (await Promise.all(others.map(unreachableFor))).flat();
     if (!unreachable.includes(node.address)) return;
     if (Date.now() > deadline)
-      throw new Error(`${node.name} has restarted, but its peers still see it as down after ${SEEN_MS_MAX} ms`);
+      throw new Error(`${node.name} has restarted, but its peers still see it as down after ${GOSSIP_TIMEOUT_MS} ms`);
     await wait(POLL_MS);
   }
 }

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import type cassandraDriver from 'cassandra-driver';
 import { closableClient } from '../../../app/storage/cassandra/closable-client.ts';
-import type { Ring } from '../ring/ring.ts';
+import type { TestCluster } from '../ring/ring.ts';
 
 export interface Operator {
   /** Runs an idempotent statement, retrying while the cluster is busy. @returns the driver's raw rows. */
@@ -14,15 +14,15 @@ export interface Operator {
 }
 
 const RECONNECT_MS = 2000;
-const READ_MS_MAX = 30_000;
+const READ_TIMEOUT_MS = 30_000;
 /** On a two-core host, the cluster can be unresponsive for this long while nodes are being killed. */
-const BUSY_MS_MAX = 120_000;
+const RETRY_TIMEOUT_MS = 120_000;
 const BETWEEN_TRIES_MS = 250;
 /** Live nodes agree within this time. Full schema agreement is impossible while nodes are down. */
 const AGREEMENT_SECONDS_MAX = 1;
 
 /** Connects to a region as operator. */
-export async function openOperator(ring: Ring, region: string): Promise<Operator> {
+export async function openOperator(ring: TestCluster, region: string): Promise<Operator> {
   const { default: cassandra } = await import('cassandra-driver');
   const file = join(ring.description.secretsFolder, 'ring-role/operator.json');
   const login = () => JSON.parse(readFileSync(file, 'utf8')) as Record<string, string>;
@@ -40,13 +40,13 @@ export async function openOperator(ring: Ring, region: string): Promise<Operator
     ),
     policies: { reconnection: new cassandra.policies.reconnection.ConstantReconnectionPolicy(RECONNECT_MS) },
     sslOptions: { ca: [authorityPem ?? ''], rejectUnauthorized: true },
-    socketOptions: { readTimeout: READ_MS_MAX },
+    socketOptions: { readTimeout: READ_TIMEOUT_MS },
     queryOptions: { consistency: cassandra.types.consistencies.localQuorum, prepare: true },
   });
   await client.connect();
   return {
     execute: async (cql, parameters = []) => {
-      const deadline = Date.now() + BUSY_MS_MAX;
+      const deadline = Date.now() + RETRY_TIMEOUT_MS;
       for (;;) {
         try {
           return (await client.execute(cql, [...parameters], { isIdempotent: true })).rows;

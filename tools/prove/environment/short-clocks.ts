@@ -1,37 +1,37 @@
 /** A store whose TTLs are scaled from years down to seconds, for testing what remains after rows expire. */
 
 import { pino } from 'pino';
-import { DEAD_SECONDS } from '../../../app/storage/cassandra/lifetimes.ts';
-import { openRing } from '../../../app/storage/cassandra/open-ring.ts';
-import type { RingClient, Values } from '../../../app/storage/cassandra/ring-client.ts';
+import { REVOCATION_SECONDS } from '../../../app/storage/cassandra/lifetimes.ts';
+import { connectCassandra } from '../../../app/storage/cassandra/open-ring.ts';
+import type { CassandraClient, Values } from '../../../app/storage/cassandra/ring-client.ts';
 import { createCassandraStore } from '../../../app/storage/cassandra/store.ts';
 import type { Store } from '../../../app/storage/open.ts';
-import type { Ring } from '../ring/ring.ts';
+import type { TestCluster } from '../ring/ring.ts';
 import { withRetries } from '../workload/with-retries.ts';
 import type { Operator } from './operator.ts';
 
 /** The scaled value of the longest TTL, which revocation markers have. All other TTLs scale in proportion. */
 export const LONGEST_MS = 10_000;
 
-export interface ShortClocks {
+export interface ShortTtlStore {
   readonly store: Store;
-  readonly client: RingClient;
+  readonly client: CassandraClient;
 }
 
 /** Opens a region's dbwriter store with scaled TTLs. Closing the store closes the client. */
-export async function openWithShortClocks(
-  ring: Ring,
+export async function openWithShortTtls(
+  ring: TestCluster,
   {
     region,
     sessionIdleMs,
     longestMs = LONGEST_MS,
   }: { readonly region: string; readonly sessionIdleMs: number; readonly longestMs?: number },
-): Promise<ShortClocks> {
+): Promise<ShortTtlStore> {
   const settings = ring.settings(region, 'dbwriter');
   const { client: own, confirmations } = await withRetries(() =>
-    openRing({ settings, now: Date.now, log: pino({ level: 'silent' }) }),
+    connectCassandra({ settings, now: Date.now, log: pino({ level: 'silent' }) }),
   );
-  const client: RingClient = {
+  const client: CassandraClient = {
     ...own,
     write: (cql, values) => own.write(cql, shortened(values, longestMs)),
     decide: (cql, values, scope) => own.decide(cql, shortened(values, longestMs), scope),
@@ -49,7 +49,7 @@ export async function openWithShortClocks(
 /** Scales a statement's `seconds` parameter, which is its TTL. 0 means no expiry. */
 function shortened(values: Values, longestMs: number): Values {
   if (!('seconds' in values) || values.seconds === 0) return values;
-  return { ...values, seconds: Math.ceil((Number(values.seconds) * longestMs) / 1000 / DEAD_SECONDS) };
+  return { ...values, seconds: Math.ceil((Number(values.seconds) * longestMs) / 1000 / REVOCATION_SECONDS) };
 }
 
 /** Only the tables that the final check reads, because each ALTER is slow while nodes are down. */

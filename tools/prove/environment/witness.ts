@@ -2,7 +2,7 @@
 
 import { dataCentresClause, describeReplication, readReplication } from '../../../app/operator/cluster/replication.ts';
 import type { Replication } from '../../../app/operator/cluster/ring-plan.ts';
-import type { Ring } from '../ring/ring.ts';
+import type { TestCluster } from '../ring/ring.ts';
 import type { Operator } from './operator.ts';
 
 const CLAIMS = 'picl_claims';
@@ -20,7 +20,7 @@ export interface Witness {
   leave(): Promise<void>;
 }
 
-export function witnessOf(ring: Ring, operator: Operator): Witness {
+export function witnessOf(ring: TestCluster, operator: Operator): Witness {
   const { witness } = ring;
   const replicas = async (): Promise<Replication> => {
     const found = await readReplication({ read: operator.execute }, CLAIMS);
@@ -29,12 +29,12 @@ export function witnessOf(ring: Ring, operator: Operator): Witness {
   };
   const replicate = (wanted: Replication) =>
     operator.execute(`ALTER KEYSPACE ${CLAIMS} WITH replication = ${dataCentresClause(wanted)}`);
-  let isThere = false;
+  let isStarted = false;
   return {
     join: async () => {
-      if (!isThere) await ring.addWitness();
+      if (!isStarted) await ring.addWitness();
       else await replicate({ ...(await replicas()), [witness.dataCentre]: 1 });
-      isThere = true;
+      isStarted = true;
     },
     leave: async () => {
       const { [witness.dataCentre]: part, ...others } = await replicas();

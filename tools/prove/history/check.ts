@@ -4,12 +4,12 @@ import { claimViolations } from './claim-rules.ts';
 import type { History, Violation } from './history.ts';
 import { orderViolations } from './order.ts';
 import { passwordViolations } from './password-rules.ts';
-import { storiesOf } from './stories.ts';
+import { splitHistory } from './stories.ts';
 import { tokenViolations } from './token-rules.ts';
 
 /** Returns all violations in a history, each with the operations involved. */
 export function checkHistory(history: History): readonly Violation[] {
-  const stories = storiesOf(history);
+  const stories = splitHistory(history);
   return [
     ...stories.accounts.flatMap((story) => [
       ...claimViolations(story, history),

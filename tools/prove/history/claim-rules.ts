@@ -11,72 +11,74 @@ import {
   type Rule,
   type Violation,
 } from './history.ts';
-import { type AccountStory, endersOf, makersOf, namesOf } from './stories.ts';
+import { type AccountLog, namesOf, passwordWritesOf, removalsOf } from './stories.ts';
 import { isBefore, mayPrecede, readableFrom } from './timing.ts';
 
-export function claimViolations(story: AccountStory, history: History): readonly Violation[] {
+export function claimViolations(log: AccountLog, history: History): readonly Violation[] {
   return [
-    ...lostAccounts(story),
-    ...endedAccounts(story),
-    ...lostVerifications(story),
-    ...replacedAndVerified(story),
-    ...differingRegions(story),
-    ...unusableAccounts(story),
-    ...refusals(story),
-    ...endedReads(story, history),
-    ...missingReads(story),
+    ...lostAccounts(log),
+    ...resurrectedAccounts(log),
+    ...lostVerifications(log),
+    ...replacedAndVerified(log),
+    ...differingRegions(log),
+    ...unusableAccounts(log),
+    ...unexplainedRejections(log),
+    ...readsAfterDeletion(log, history),
+    ...missingReads(log),
   ];
 }
 
 /** An acknowledged account must be in the final state, unless it may have been deleted or replaced. */
-function lostAccounts(story: AccountStory): readonly Violation[] {
-  const { email, creates, verifies, sets, finals } = story;
+function lostAccounts(log: AccountLog): readonly Violation[] {
+  const { email, creates, verifies, sets, finals } = log;
   if (finals.length === 0) return [];
   const acknowledged = [...creates, ...verifies, ...sets].filter(({ outcome }) => outcome === 'ok');
   const lost = new Map<string, readonly AccountWrite[]>();
   for (const [uid, own] of Map.groupBy(acknowledged, (one) => one.uid)) {
     const isLost = finals.some(({ seen }) => seen?.uid !== uid);
-    if (isLost && endersOf(story, uid).length === 0) lost.set(uid, own);
+    if (isLost && removalsOf(log, uid).length === 0) lost.set(uid, own);
   }
   return [...lost].map(([uid, own]) => {
     const holder = finals.find(({ seen }) => seen !== undefined && seen.uid !== uid)?.seen;
     if (holder === undefined)
-      return object(story, 'lost-write', own, `account ${uid} of ${email} is missing but was never deleted`);
+      return violation(log, 'lost-write', own, `account ${uid} of ${email} is missing but was never deleted`);
     const others = creates.filter((one) => one.uid === holder.uid);
     const text = `${email} was given to both ${uid} and ${holder.uid}, although the first was never deleted`;
-    return object(story, 'duplicate-claim', [...own, ...others], text);
+    return violation(log, 'duplicate-claim', [...own, ...others], text);
   });
 }
 
 /** An account whose deletion was acknowledged does not return. */
-function endedAccounts(story: AccountStory): readonly Violation[] {
-  const { creates, deletes, finals } = story;
+function resurrectedAccounts(log: AccountLog): readonly Violation[] {
+  const { creates, deletes, finals } = log;
   return finals.flatMap(({ seen, region }) => {
     if (seen === undefined) return [];
-    const enders = [
+    const removals = [
       ...deletes.filter(({ uid, outcome }) => uid === seen.uid && outcome === 'ok'),
       ...creates.filter(({ replacesUid, outcome }) => replacesUid === seen.uid && outcome === 'ok'),
     ];
-    if (enders.length === 0) return [];
-    return [object(story, 'lost-write', enders, `account ${seen.uid} was deleted or replaced but exists in ${region}`)];
+    if (removals.length === 0) return [];
+    return [
+      violation(log, 'lost-write', removals, `account ${seen.uid} was deleted or replaced but exists in ${region}`),
+    ];
   });
 }
 
-function lostVerifications(story: AccountStory): readonly Violation[] {
-  return story.finals.flatMap(({ seen, region }) => {
+function lostVerifications(log: AccountLog): readonly Violation[] {
+  return log.finals.flatMap(({ seen, region }) => {
     if (seen === undefined || seen.verified) return [];
     const lost = [
-      ...story.verifies.filter(({ uid, outcome }) => uid === seen.uid && outcome === 'ok'),
-      ...story.creates.filter(({ uid, outcome, verified }) => uid === seen.uid && outcome === 'ok' && verified),
+      ...log.verifies.filter(({ uid, outcome }) => uid === seen.uid && outcome === 'ok'),
+      ...log.creates.filter(({ uid, outcome, verified }) => uid === seen.uid && outcome === 'ok' && verified),
     ];
     if (lost.length === 0) return [];
-    return [object(story, 'lost-write', lost, `account ${seen.uid} was verified but is unverified in ${region}`)];
+    return [violation(log, 'lost-write', lost, `account ${seen.uid} was verified but is unverified in ${region}`)];
   });
 }
 
 /** Only an unverified account may be replaced. An account that was deleted meanwhile may be replaced in any case. */
-function replacedAndVerified(story: AccountStory): readonly Violation[] {
-  const { creates, verifies, deletes } = story;
+function replacedAndVerified(log: AccountLog): readonly Violation[] {
+  const { creates, verifies, deletes } = log;
   return creates.flatMap((create) => {
     if (create.outcome !== 'ok' || create.replacesUid === undefined) return [];
     const replaced = create.replacesUid;
@@ -84,20 +86,20 @@ function replacedAndVerified(story: AccountStory): readonly Violation[] {
     const isDeleted = deletes.some((one) => one.uid === replaced && mayHaveHappened(one));
     if (verified.length === 0 || isDeleted) return [];
     const text = `account ${replaced} was verified but ${create.uid} replaced it as unverified`;
-    return [object(story, 'replaced-and-verified', [...verified, create], text)];
+    return [violation(log, 'replaced-and-verified', [...verified, create], text)];
   });
 }
 
-function differingRegions(story: AccountStory): readonly Violation[] {
-  const [first, ...others] = story.finals;
+function differingRegions(log: AccountLog): readonly Violation[] {
+  const [first, ...others] = log.finals;
   return others.flatMap((other) => {
     if (first === undefined || describe(first) === describe(other)) return [];
     const uids = [first, other].map(({ seen }) => seen?.uid);
-    const makers = [...story.creates, ...story.sets, ...story.verifies, ...story.deletes].filter(
+    const writes = [...log.creates, ...log.sets, ...log.verifies, ...log.deletes].filter(
       (one) => uids.includes(one.uid) && mayHaveHappened(one),
     );
     const text = `${first.region} has ${describe(first)}, ${other.region} has ${describe(other)}`;
-    return [object(story, 'regions-differ', makers, text)];
+    return [violation(log, 'regions-differ', writes, text)];
   });
 }
 
@@ -108,34 +110,36 @@ function describe({ seen }: FinalAccount): string {
 }
 
 /** An existing account must come from a create that was not rejected, be readable by uid, and accept its password. */
-function unusableAccounts(story: AccountStory): readonly Violation[] {
-  return story.finals.flatMap(({ seen, region, inDirectory, opens }) => {
+function unusableAccounts(log: AccountLog): readonly Violation[] {
+  return log.finals.flatMap(({ seen, region, inDirectory, opens }) => {
     if (seen === undefined) return [];
     const { uid } = seen;
-    const makers = makersOf(story, uid);
-    const faults: Violation[] = [];
-    if (!makers.some((one) => one.kind === 'create' && mayHaveHappened(one)))
-      faults.push(object(story, 'from-nobody', makers, `account ${uid} exists in ${region} but was never created`));
+    const writes = passwordWritesOf(log, uid);
+    const violations: Violation[] = [];
+    if (!writes.some((one) => one.kind === 'create' && mayHaveHappened(one)))
+      violations.push(
+        violation(log, 'from-nobody', writes, `account ${uid} exists in ${region} but was never created`),
+      );
     if (!inDirectory)
-      faults.push(
-        object(story, 'claim-without-directory', makers, `account ${uid} cannot be found by uid in ${region}`),
+      violations.push(
+        violation(log, 'claim-without-directory', writes, `account ${uid} cannot be found by uid in ${region}`),
       );
     if (!opens)
-      faults.push(object(story, 'nobody-can-log-in', makers, `no password works for account ${uid} in ${region}`));
-    return faults;
+      violations.push(violation(log, 'nobody-can-log-in', writes, `no password works for account ${uid} in ${region}`));
+    return violations;
   });
 }
 
 /** Every rejection needs a cause: another operation that may have taken effect before the rejection was returned. */
-function refusals(story: AccountStory): readonly Violation[] {
-  const { creates, verifies, sets, deletes } = story;
+function unexplainedRejections(log: AccountLog): readonly Violation[] {
+  const { creates, verifies, sets, deletes } = log;
   const refused = [...creates, ...verifies, ...sets, ...deletes].filter(({ outcome }) => outcome === 'refused');
   return refused.flatMap((one) =>
-    causesOf(story, one).some((cause) => mayPrecede(cause, one))
+    causesOf(log, one).some((cause) => mayPrecede(cause, one))
       ? []
       : [
-          object(
-            story,
+          violation(
+            log,
             'refused-without-reason',
             [one],
             `${one.kind} of ${one.uid} was rejected without a conflicting operation`,
@@ -144,8 +148,8 @@ function refusals(story: AccountStory): readonly Violation[] {
   );
 }
 
-function causesOf(story: AccountStory, refused: AccountWrite): readonly AccountWrite[] {
-  const { creates, verifies, sets } = story;
+function causesOf(log: AccountLog, refused: AccountWrite): readonly AccountWrite[] {
+  const { creates, verifies, sets } = log;
   const done = (all: readonly AccountWrite[]) => all.filter((one) => one !== refused && mayHaveHappened(one));
   if (refused.kind === 'create') return done(creates);
   const { uid } = refused;
@@ -153,12 +157,12 @@ function causesOf(story: AccountStory, refused: AccountWrite): readonly AccountW
   // If the account may not exist yet, it is valid to reject the operation as unknown.
   const creation = creates.find((one) => one.uid === uid);
   const isCertain = creation?.outcome === 'ok' && isBefore(creation, refused);
-  const causes = [...endersOf(story, uid), ...(isCertain ? [] : [refused])];
+  const causes = [...removalsOf(log, uid), ...(isCertain ? [] : [refused])];
   switch (refused.kind) {
     case 'verify':
       return causes;
     case 'set-password': {
-      const seen = makersOf(story, uid).find(({ password }) => password.generation === refused.seenGeneration);
+      const seen = passwordWritesOf(log, uid).find(({ password }) => password.generation === refused.seenGeneration);
       const isSeenCertain = seen?.outcome === 'ok' && isBefore(seen, refused);
       return [...causes, ...own(sets), ...(isSeenCertain ? [] : [refused])];
     }
@@ -168,19 +172,19 @@ function causesOf(story: AccountStory, refused: AccountWrite): readonly AccountW
 }
 
 /** A read must not return a deleted account once the deletion has had time to replicate. */
-function endedReads(story: AccountStory, history: History): readonly Violation[] {
-  return story.reads.flatMap((read) => {
+function readsAfterDeletion(log: AccountLog, history: History): readonly Violation[] {
+  return log.reads.flatMap((read) => {
     const { seen, region, outcome } = read;
     if (outcome !== 'ok' || seen === undefined) return [];
-    const over = endersOf(story, seen.uid).filter(
+    const removals = removalsOf(log, seen.uid).filter(
       (one) => one.outcome === 'ok' && readableFrom(one, region, history) < read.invokedAt,
     );
-    if (over.length === 0) return [];
+    if (removals.length === 0) return [];
     return [
-      object(
-        story,
+      violation(
+        log,
         'ended-account-read',
-        [...over, read],
+        [...removals, read],
         `account ${seen.uid} was read in ${region} after its deletion`,
       ),
     ];
@@ -188,21 +192,21 @@ function endedReads(story: AccountStory, history: History): readonly Violation[]
 }
 
 /** An existing account must be found from every region, because a miss is confirmed globally. */
-function missingReads(story: AccountStory): readonly Violation[] {
-  const { creates, verifies, sets, reads } = story;
+function missingReads(log: AccountLog): readonly Violation[] {
+  const { creates, verifies, sets, reads } = log;
   const acknowledged = [...creates, ...verifies, ...sets].filter(({ outcome }) => outcome === 'ok');
   return reads.flatMap((read) => {
     if (read.outcome !== 'ok' || read.seen !== undefined) return [];
-    const standing = acknowledged.filter(
-      (one) => isBefore(one, read) && !endersOf(story, one.uid).some((ender) => mayPrecede(ender, read)),
+    const existing = acknowledged.filter(
+      (one) => isBefore(one, read) && !removalsOf(log, one.uid).some((removal) => mayPrecede(removal, read)),
     );
-    if (standing.length === 0) return [];
-    return [object(story, 'standing-account-missing', [...standing, read], `no account was found in ${read.region}`)];
+    if (existing.length === 0) return [];
+    return [violation(log, 'standing-account-missing', [...existing, read], `no account was found in ${read.region}`)];
   });
 }
 
-function object(
-  { email }: AccountStory,
+function violation(
+  { email }: AccountLog,
   rule: Rule,
   operations: readonly { readonly id: string }[],
   text: string,

@@ -34,27 +34,27 @@ export interface PasswordMark {
   readonly fields: Readonly<Record<string, string>>;
 }
 
-interface OfAccount extends Attempt {
+interface AccountAttempt extends Attempt {
   readonly email: string;
   readonly uid: string;
 }
 
-export interface Create extends OfAccount {
+export interface Create extends AccountAttempt {
   readonly kind: 'create';
   /** The unverified account that this one was to replace. */
   readonly replacesUid: string | undefined;
   readonly verified: boolean;
   readonly password: PasswordMark;
 }
-export interface Verify extends OfAccount {
+export interface Verify extends AccountAttempt {
   readonly kind: 'verify';
 }
-export interface SetPassword extends OfAccount {
+export interface SetPassword extends AccountAttempt {
   readonly kind: 'set-password';
   readonly seenGeneration: number;
   readonly password: PasswordMark;
 }
-export interface Delete extends OfAccount {
+export interface Delete extends AccountAttempt {
   readonly kind: 'delete';
 }
 /** A read of an account by email. `seen` is meaningful only if the outcome is `ok`. */
@@ -64,22 +64,22 @@ export interface ReadAccount extends Attempt {
   readonly seen: SeenAccount | undefined;
 }
 
-interface OfToken extends Attempt {
+interface TokenAttempt extends Attempt {
   readonly storedId: string;
 }
-export interface SessionCreation extends OfToken {
+export interface SessionCreation extends TokenAttempt {
   readonly kind: 'session-birth';
   readonly uid: string;
   readonly generation: number;
 }
-export interface SessionEnd extends OfToken {
+export interface SessionEnd extends TokenAttempt {
   readonly kind: 'session-death';
 }
 /** A request signed with the session. `refused` means that the session was rejected as invalid. */
-export interface SessionUse extends OfToken {
+export interface SessionUse extends TokenAttempt {
   readonly kind: 'session-use';
 }
-export interface TokenCreation extends OfToken {
+export interface TokenCreation extends TokenAttempt {
   readonly kind: 'token-birth';
   readonly tokenKind: OneTimeTokenKind;
   readonly uid: string;
@@ -90,7 +90,7 @@ export interface TokenCreation extends OfToken {
   readonly expiresAt: number;
 }
 /** An attempt to consume a one-time token. */
-export interface TokenUse extends OfToken {
+export interface TokenUse extends TokenAttempt {
   readonly kind: 'token-use';
 }
 

@@ -1,7 +1,7 @@
 /** Checks that the writes to one email are linearizable. */
 
 import { type AccountWrite, mayHaveHappened, type Violation } from './history.ts';
-import { type AccountStory, namesOf } from './stories.ts';
+import { type AccountLog, namesOf } from './stories.ts';
 
 /** Search limit. Real histories need few steps, because uids and generations constrain the order. */
 const STEPS_MAX = 200_000;
@@ -9,7 +9,7 @@ const STEPS_MAX = 200_000;
 /** The modeled account row; undefined if the email has no account. */
 type Claim = { readonly uid: string; readonly verified: boolean; readonly generation: number } | undefined;
 
-interface Position {
+interface SearchState {
   readonly placed: ReadonlySet<number>;
   readonly claim: Claim;
 }
@@ -19,8 +19,8 @@ interface Position {
  * detect known kinds of violation; this search catches the rest.
  * @see Wing and Gong, Testing and Verifying Concurrent Objects, 1993
  */
-export function orderViolations(story: AccountStory): readonly Violation[] {
-  const { email, creates, verifies, sets, deletes, finals } = story;
+export function orderViolations(log: AccountLog): readonly Violation[] {
+  const { email, creates, verifies, sets, deletes, finals } = log;
   const writes: readonly AccountWrite[] = [...creates, ...verifies, ...sets, ...deletes]
     .filter(mayHaveHappened)
     .sort((left, right) => left.invokedAt - right.invokedAt);
@@ -37,7 +37,7 @@ export function orderViolations(story: AccountStory): readonly Violation[] {
 }
 
 function findOrder(writes: readonly AccountWrite[], end: Claim) {
-  const open: Position[] = [{ placed: new Set(), claim: undefined }];
+  const open: SearchState[] = [{ placed: new Set(), claim: undefined }];
   const known = new Set<string>();
   let deepest: ReadonlySet<number> = new Set();
   for (let steps = 0; steps < STEPS_MAX; steps += 1) {
@@ -56,7 +56,11 @@ function findOrder(writes: readonly AccountWrite[], end: Claim) {
 }
 
 /** Returns the search state after one more write, or nothing if the write cannot succeed at that point. */
-function withNext(writes: readonly AccountWrite[], { placed, claim }: Position, index: number): readonly Position[] {
+function withNext(
+  writes: readonly AccountWrite[],
+  { placed, claim }: SearchState,
+  index: number,
+): readonly SearchState[] {
   const write = writes[index];
   const after = write === undefined ? undefined : apply(write, claim);
   return after === undefined ? [] : [{ placed: new Set(placed).add(index), claim: after.claim }];
@@ -102,6 +106,6 @@ function isSame(claim: Claim, end: Claim): boolean {
   return claim.uid === end.uid && claim.verified === end.verified && claim.generation === end.generation;
 }
 
-function keyOf({ placed, claim }: Position): string {
+function keyOf({ placed, claim }: SearchState): string {
   return `${[...placed].sort((left, right) => left - right).join()} ${claim?.uid} ${claim?.verified} ${claim?.generation}`;
 }

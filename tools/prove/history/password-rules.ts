@@ -11,65 +11,67 @@ import {
   type SeenAccount,
   type Violation,
 } from './history.ts';
-import { type AccountStory, makersOf, namesOf } from './stories.ts';
+import { type AccountLog, namesOf, passwordWritesOf } from './stories.ts';
 import { readableFrom } from './timing.ts';
 
-export function passwordViolations(story: AccountStory, history: History): readonly Violation[] {
+export function passwordViolations(log: AccountLog, history: History): readonly Violation[] {
   return [
-    ...setsTwice(story),
-    ...story.reads.flatMap((read) => (read.seen === undefined ? [] : wrongFields(story, read.seen, [read]))),
-    ...story.finals.flatMap(({ seen }) => (seen === undefined ? [] : wrongFields(story, seen, []))),
-    ...story.finals.flatMap((final) => lostSets(story, final)),
-    ...fallingReads(story, history),
+    ...setsTwice(log),
+    ...log.reads.flatMap((read) => (read.seen === undefined ? [] : wrongFields(log, read.seen, [read]))),
+    ...log.finals.flatMap(({ seen }) => (seen === undefined ? [] : wrongFields(log, seen, []))),
+    ...log.finals.flatMap((final) => lostSets(log, final)),
+    ...nonMonotonicReads(log, history),
   ];
 }
 
 /** At most one password change per observed generation may be acknowledged. */
-function setsTwice(story: AccountStory): readonly Violation[] {
-  const acknowledged = story.sets.filter(({ outcome }) => outcome === 'ok');
-  const bySight = Map.groupBy(acknowledged, ({ uid, seenGeneration }) => `${uid} at generation ${seenGeneration}`);
-  return [...bySight].flatMap(([what, sets]) =>
-    sets.length < 2 ? [] : [object(story, 'password-set-twice', sets, `${sets.length} passwords were set for ${what}`)],
+function setsTwice(log: AccountLog): readonly Violation[] {
+  const acknowledged = log.sets.filter(({ outcome }) => outcome === 'ok');
+  const byGeneration = Map.groupBy(acknowledged, ({ uid, seenGeneration }) => `${uid} at generation ${seenGeneration}`);
+  return [...byGeneration].flatMap(([what, sets]) =>
+    sets.length < 2
+      ? []
+      : [violation(log, 'password-set-twice', sets, `${sets.length} passwords were set for ${what}`)],
   );
 }
 
 /** Observed password fields must all come from one change that may have been applied. */
-function wrongFields(story: AccountStory, seen: SeenAccount, by: readonly { id: string }[]): readonly Violation[] {
-  const makers = makersOf(story, seen.uid);
+function wrongFields(log: AccountLog, seen: SeenAccount, by: readonly { id: string }[]): readonly Violation[] {
+  const writes = passwordWritesOf(log, seen.uid);
   const seenFields = Object.entries({ ...seen.fields, generation: String(seen.generation) });
-  const has = ({ password }: (typeof makers)[number], name: string, value: string) =>
+  const has = ({ password }: (typeof writes)[number], name: string, value: string) =>
     (name === 'generation' ? String(password.generation) : password.fields[name]) === value;
-  const whole = makers.filter((maker) => seenFields.every(([name, value]) => has(maker, name, value)));
+  const whole = writes.filter((write) => seenFields.every(([name, value]) => has(write, name, value)));
   if (whole.some(mayHaveHappened)) return [];
   if (whole.length > 0)
-    return [object(story, 'from-nobody', [...whole, ...by], `${seen.uid} has the password of a failed change`)];
-  const partly = makers.filter((maker) => seenFields.some(([name, value]) => has(maker, name, value)));
-  const isMixed = seenFields.every(([name, value]) => partly.some((maker) => has(maker, name, value)));
+    return [violation(log, 'from-nobody', [...whole, ...by], `${seen.uid} has the password of a failed change`)];
+  const partly = writes.filter((write) => seenFields.some(([name, value]) => has(write, name, value)));
+  const isMixed = seenFields.every(([name, value]) => partly.some((write) => has(write, name, value)));
   return [
     isMixed
-      ? object(
-          story,
+      ? violation(
+          log,
           'mixed-password',
           [...partly, ...by],
           `${seen.uid} mixes fields of ${partly.length} password changes`,
         )
-      : object(story, 'from-nobody', [...partly, ...by], `${seen.uid} has a password that was never set`),
+      : violation(log, 'from-nobody', [...partly, ...by], `${seen.uid} has a password that was never set`),
   ];
 }
 
-function lostSets(story: AccountStory, { seen, region }: FinalAccount): readonly Violation[] {
+function lostSets(log: AccountLog, { seen, region }: FinalAccount): readonly Violation[] {
   if (seen === undefined) return [];
-  const own = story.sets.filter(({ uid, outcome }) => uid === seen.uid && outcome === 'ok');
+  const own = log.sets.filter(({ uid, outcome }) => uid === seen.uid && outcome === 'ok');
   const lost = own.filter(({ password: { generation, fields } }) => {
     if (generation !== seen.generation) return generation > seen.generation;
     return Object.entries(fields).some(([name, value]) => seen.fields[name] !== value);
   });
   if (lost.length === 0) return [];
   const text = `${region} has generation ${seen.generation} of ${seen.uid}, but a later password was acknowledged`;
-  return [object(story, 'lost-write', lost, text)];
+  return [violation(log, 'lost-write', lost, text)];
 }
 
-interface Sight {
+interface Observation {
   readonly id: string;
   readonly region: string;
   readonly invokedAt: number;
@@ -82,59 +84,61 @@ interface Sight {
  * the account had to be replicated are exempt within their region, because their global confirmation may have been
  * ahead of the local replicas.
  */
-function fallingReads(story: AccountStory, history: History): readonly Violation[] {
-  const sights: readonly Sight[] = story.reads.flatMap((read) =>
+function nonMonotonicReads(log: AccountLog, history: History): readonly Violation[] {
+  const observations: readonly Observation[] = log.reads.flatMap((read) =>
     read.outcome === 'ok' && read.seen !== undefined ? [{ ...read, seen: read.seen }] : [],
   );
-  const own = sights.filter(
-    ({ seen, region, invokedAt }) => invokedAt > thereFrom(story, seen.uid, { region, history }),
+  const own = observations.filter(
+    ({ seen, region, invokedAt }) => invokedAt > visibleFrom(log, seen.uid, { region, history }),
   );
   const [invokedAt, completedAt] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
-  const ends: readonly Sight[] = story.finals.flatMap(({ region, seen }) =>
+  const ends: readonly Observation[] = log.finals.flatMap(({ region, seen }) =>
     seen === undefined ? [] : [{ id: `the end in ${region}`, region, invokedAt, completedAt, seen }],
   );
   const places = Map.groupBy(own, ({ region, seen }) => `${region} ${seen.uid}`);
-  const among = [...places.values()].flatMap((same) => same.flatMap((sight) => falls(story, same, sight)));
-  const before = Map.groupBy(sights, ({ seen }) => seen.uid);
-  return [...among, ...ends.flatMap((end) => falls(story, before.get(end.seen.uid) ?? [], end))];
+  const among = [...places.values()].flatMap((same) =>
+    same.flatMap((observation) => regressions(log, same, observation)),
+  );
+  const before = Map.groupBy(observations, ({ seen }) => seen.uid);
+  return [...among, ...ends.flatMap((end) => regressions(log, before.get(end.seen.uid) ?? [], end))];
 }
 
 /** Returns the time from which an account must be readable in a region, based on its earliest acknowledged write. */
-function thereFrom(
-  story: AccountStory,
-  uid: string,
-  { region, history }: { region: string; history: History },
-): number {
-  const acknowledged = [...makersOf(story, uid), ...story.verifies.filter((one) => one.uid === uid)];
+function visibleFrom(log: AccountLog, uid: string, { region, history }: { region: string; history: History }): number {
+  const acknowledged = [...passwordWritesOf(log, uid), ...log.verifies.filter((one) => one.uid === uid)];
   return Math.min(
     ...acknowledged.filter(({ outcome }) => outcome === 'ok').map((one) => readableFrom(one, region, history)),
   );
 }
 
 /** Finds regressions between one observation of an account and the earlier ones. */
-function falls(story: AccountStory, sights: readonly Sight[], sight: Sight): readonly Violation[] {
-  const { uid, generation, verified } = sight.seen;
-  const earlier = sights.filter(({ completedAt }) => completedAt < sight.invokedAt);
+function regressions(
+  log: AccountLog,
+  observations: readonly Observation[],
+  observation: Observation,
+): readonly Violation[] {
+  const { uid, generation, verified } = observation.seen;
+  const earlier = observations.filter(({ completedAt }) => completedAt < observation.invokedAt);
   const higher = earlier.find(({ seen }) => seen.generation > generation);
   const verifiedBefore = verified ? undefined : earlier.find(({ seen }) => seen.verified);
   const text = `generation ${higher?.seen.generation} of ${uid} was read, and then ${generation}`;
   return [
-    ...(higher === undefined ? [] : [object(story, 'generation-fell', [higher, sight], text)]),
+    ...(higher === undefined ? [] : [violation(log, 'generation-fell', [higher, observation], text)]),
     ...(verifiedBefore === undefined
       ? []
       : [
-          object(
-            story,
+          violation(
+            log,
             'verified-no-more',
-            [verifiedBefore, sight],
+            [verifiedBefore, observation],
             `${uid} was read as verified, and later as unverified`,
           ),
         ]),
   ];
 }
 
-function object(
-  { email }: AccountStory,
+function violation(
+  { email }: AccountLog,
   rule: Rule,
   operations: readonly { readonly id: string }[],
   text: string,

@@ -19,7 +19,7 @@ import {
   type Verify,
 } from './history.ts';
 
-export interface AccountStory {
+export interface AccountLog {
   readonly email: string;
   readonly creates: readonly Create[];
   readonly verifies: readonly Verify[];
@@ -29,7 +29,7 @@ export interface AccountStory {
   readonly finals: readonly FinalAccount[];
 }
 
-export interface TokenStory {
+export interface TokenLog {
   readonly storedId: string;
   readonly births: readonly (SessionCreation | TokenCreation)[];
   readonly deaths: readonly SessionEnd[];
@@ -38,12 +38,12 @@ export interface TokenStory {
   readonly finals: readonly FinalToken[];
 }
 
-export interface Stories {
-  readonly accounts: readonly AccountStory[];
-  readonly tokens: readonly TokenStory[];
+export interface SplitHistory {
+  readonly accounts: readonly AccountLog[];
+  readonly tokens: readonly TokenLog[];
 }
 
-export function storiesOf({ operations, final }: History): Stories {
+export function splitHistory({ operations, final }: History): SplitHistory {
   const byEmail = Map.groupBy(operations.filter(isOfAccount), ({ email }) => email);
   const finalsByEmail = Map.groupBy(final.accounts, ({ email }) => email);
   const byToken = Map.groupBy(operations.filter(isOfToken), ({ storedId }) => storedId);
@@ -76,7 +76,7 @@ export function storiesOf({ operations, final }: History): Stories {
 }
 
 /** Returns the operations that may have removed an account: deletions, and creates that replace it. */
-export function endersOf({ creates, deletes }: AccountStory, uid: string): readonly AccountWrite[] {
+export function removalsOf({ creates, deletes }: AccountLog, uid: string): readonly AccountWrite[] {
   return [
     ...deletes.filter((one) => one.uid === uid),
     ...creates.filter(({ replacesUid }) => replacesUid === uid),
@@ -84,7 +84,7 @@ export function endersOf({ creates, deletes }: AccountStory, uid: string): reado
 }
 
 /** Returns an account's create and password changes, regardless of outcome. */
-export function makersOf({ creates, sets }: AccountStory, uid: string): readonly (Create | SetPassword)[] {
+export function passwordWritesOf({ creates, sets }: AccountLog, uid: string): readonly (Create | SetPassword)[] {
   return [...creates, ...sets].filter((one) => one.uid === uid);
 }
 

@@ -14,51 +14,51 @@ import {
   type TokenUse,
   type Violation,
 } from './history.ts';
-import { type AccountStory, endersOf, makersOf, namesOf, type Stories, type TokenStory } from './stories.ts';
+import { type AccountLog, namesOf, passwordWritesOf, removalsOf, type SplitHistory, type TokenLog } from './stories.ts';
 import { isBefore, mayPrecede, readableFrom } from './timing.ts';
 
 /** An operation that revokes or consumes a token. */
-type Killer = Operation;
+type Revocation = Operation;
 
-interface Life {
-  readonly story: TokenStory;
+interface TokenLifecycle {
+  readonly story: TokenLog;
   readonly birth: SessionCreation | TokenCreation;
   /** All operations that may have revoked the token. */
-  readonly killers: readonly Killer[];
+  readonly killers: readonly Revocation[];
   /** Tokens in the same `newestOf` group that may be newer than this one. */
   readonly rivals: readonly TokenCreation[];
   /** The write that set the token's generation; undefined if it predates the history. */
   readonly maker: Operation | undefined;
 }
 
-export function tokenViolations({ accounts, tokens }: Stories, history: History): readonly Violation[] {
-  const byUid = new Map<string, AccountStory>();
+export function tokenViolations({ accounts, tokens }: SplitHistory, history: History): readonly Violation[] {
+  const byUid = new Map<string, AccountLog>();
   for (const story of accounts) for (const { uid } of story.creates) byUid.set(uid, story);
   const births = tokens.flatMap((story) => story.births.filter((creation) => creation.kind === 'token-birth'));
   const rivals = Map.groupBy(births, ({ newestOf, storedId }) => newestOf ?? storedId);
   return [
     ...tokens.flatMap((story) => {
       const creation = story.births.find(mayHaveHappened);
-      if (creation === undefined) return unborn(story);
-      const life = lifeOf(story, creation, { account: byUid.get(creation.uid), rivals });
-      return [...usedTwice(story), ...uses(life, history), ...ends(life, history)];
+      if (creation === undefined) return neverCreated(story);
+      const lifecycle = lifecycleOf(story, creation, { account: byUid.get(creation.uid), rivals });
+      return [...usedTwice(story), ...uses(lifecycle, history), ...finalStateViolations(lifecycle, history)];
     }),
     ...severalAlive(tokens, rivals),
   ];
 }
 
-function unborn(story: TokenStory): readonly Violation[] {
+function neverCreated(story: TokenLog): readonly Violation[] {
   const taken = [...story.uses, ...story.takes].filter(({ outcome }) => outcome === 'ok');
   const { storedId, finals, births } = story;
   if (taken.length === 0 && !finals.some(({ usable }) => usable)) return [];
-  return [object(storedId, 'from-nobody', [...births, ...taken], 'a token that was never created was accepted')];
+  return [violation(storedId, 'from-nobody', [...births, ...taken], 'a token that was never created was accepted')];
 }
 
-function lifeOf(
-  story: TokenStory,
+function lifecycleOf(
+  story: TokenLog,
   birth: SessionCreation | TokenCreation,
-  { account, rivals }: { account: AccountStory | undefined; rivals: ReadonlyMap<string, readonly TokenCreation[]> },
-): Life {
+  { account, rivals }: { account: AccountLog | undefined; rivals: ReadonlyMap<string, readonly TokenCreation[]> },
+): TokenLifecycle {
   const { uid, generation } = birth;
   const same = birth.kind === 'token-birth' ? (rivals.get(birth.newestOf ?? birth.storedId) ?? []) : [];
   const others = same.filter((one) => one !== birth && mayHaveHappened(one));
@@ -67,7 +67,7 @@ function lifeOf(
       ? []
       : [
           ...account.sets.filter((set) => set.uid === uid && set.password.generation > generation),
-          ...endersOf(account, uid),
+          ...removalsOf(account, uid),
         ];
   return {
     story,
@@ -76,12 +76,12 @@ function lifeOf(
       mayHaveHappened,
     ),
     rivals: others.filter((one) => !isBefore(one, birth)),
-    maker: account && makersOf(account, uid).find(({ password }) => password.generation === generation),
+    maker: account && passwordWritesOf(account, uid).find(({ password }) => password.generation === generation),
   };
 }
 
 /** A one-time token may be consumed at most once per region. */
-function usedTwice({ storedId, takes }: TokenStory): readonly Violation[] {
+function usedTwice({ storedId, takes }: TokenLog): readonly Violation[] {
   const taken = Map.groupBy(
     takes.filter(({ outcome }) => outcome === 'ok'),
     ({ region }) => region,
@@ -89,21 +89,21 @@ function usedTwice({ storedId, takes }: TokenStory): readonly Violation[] {
   return [...taken].flatMap(([region, own]) =>
     own.length < 2
       ? []
-      : [object(storedId, 'token-used-twice', own, `a one-time token was used ${own.length} times in ${region}`)],
+      : [violation(storedId, 'token-used-twice', own, `a one-time token was used ${own.length} times in ${region}`)],
   );
 }
 
-function uses(life: Life, history: History): readonly Violation[] {
-  const { story } = life;
+function uses(lifecycle: TokenLifecycle, history: History): readonly Violation[] {
+  const { story } = lifecycle;
   return [...story.uses, ...story.takes].flatMap((use) => {
-    if (use.outcome === 'refused') return isCertain(life, use) ? [refusedUse(life, use)] : [];
+    if (use.outcome === 'refused') return wasDefinitelyValid(lifecycle, use) ? [refusedUse(lifecycle, use)] : [];
     if (use.outcome !== 'ok') return [];
-    const over = life.killers.filter(
+    const revocations = lifecycle.killers.filter(
       (one) => one !== use && one.outcome === 'ok' && readableFrom(one, use.region, history) < use.invokedAt,
     );
-    if (over.length === 0) return [];
+    if (revocations.length === 0) return [];
     const text = `a revoked token was accepted in ${use.region}`;
-    return [object(story.storedId, 'dead-token-taken', [...over, use], text)];
+    return [violation(story.storedId, 'dead-token-taken', [...revocations, use], text)];
   });
 }
 
@@ -111,7 +111,7 @@ function uses(life: Life, history: History): readonly Violation[] {
  * Whether a token was definitely valid throughout a use. Its region does not matter, because rejections are confirmed
  * globally.
  */
-function isCertain({ birth, killers, rivals, maker }: Life, use: SessionUse | TokenUse): boolean {
+function wasDefinitelyValid({ birth, killers, rivals, maker }: TokenLifecycle, use: SessionUse | TokenUse): boolean {
   if (birth.outcome !== 'ok' || !isBefore(birth, use) || isExpired(birth, use.completedAt)) return false;
   if (maker !== undefined && !(maker.outcome === 'ok' && isBefore(maker, use))) return false;
   return ![...killers, ...rivals].some((one) => one !== use && mayPrecede(one, use));
@@ -121,29 +121,32 @@ function isExpired(creation: SessionCreation | TokenCreation, at: number): boole
   return creation.kind === 'token-birth' && creation.expiresAt <= at;
 }
 
-function refusedUse({ story, birth }: Life, use: SessionUse | TokenUse): Violation {
+function refusedUse({ story, birth }: TokenLifecycle, use: SessionUse | TokenUse): Violation {
   const text = `a token created in ${birth.region} and never revoked was rejected in ${use.region}`;
-  return object(story.storedId, 'valid-token-refused', [birth, use], text);
+  return violation(story.storedId, 'valid-token-refused', [birth, use], text);
 }
 
 /** In the final state, a revoked token is invalid in every region, and any other token is valid in every region. */
-function ends({ story, birth, killers, rivals, maker }: Life, { final }: History): readonly Violation[] {
+function finalStateViolations(
+  { story, birth, killers, rivals, maker }: TokenLifecycle,
+  { final }: History,
+): readonly Violation[] {
   const { storedId } = story;
   const dead = killers.filter(({ outcome }) => outcome === 'ok');
   const isWhole = birth.outcome === 'ok' && (maker === undefined || maker.outcome === 'ok');
   const isLeft = isWhole && killers.length + rivals.length === 0 && !isExpired(birth, final.at);
   return story.finals.flatMap(({ region, usable }) => {
     if (usable && dead.length > 0)
-      return [object(storedId, 'dead-token-alive', [birth, ...dead], `a revoked token is valid in ${region}`)];
+      return [violation(storedId, 'dead-token-alive', [birth, ...dead], `a revoked token is valid in ${region}`)];
     if (!usable && isLeft)
-      return [object(storedId, 'lost-write', [birth], `a token that was never revoked is missing in ${region}`)];
+      return [violation(storedId, 'lost-write', [birth], `a token that was never revoked is missing in ${region}`)];
     return [];
   });
 }
 
 /** At most one token per `newestOf` group is valid in the final state. */
 function severalAlive(
-  tokens: readonly TokenStory[],
+  tokens: readonly TokenLog[],
   rivals: ReadonlyMap<string, readonly TokenCreation[]>,
 ): readonly Violation[] {
   const usableIn = new Map(
@@ -156,11 +159,23 @@ function severalAlive(
     return [...Map.groupBy(alive, ({ region }) => region)].flatMap(([region, own]) =>
       own.length < 2
         ? []
-        : [object(newestOf, 'dead-token-alive', own, `${own.length} mutually exclusive tokens are valid in ${region}`)],
+        : [
+            violation(
+              newestOf,
+              'dead-token-alive',
+              own,
+              `${own.length} mutually exclusive tokens are valid in ${region}`,
+            ),
+          ],
     );
   });
 }
 
-function object(subject: string, rule: Rule, operations: readonly { readonly id: string }[], text: string): Violation {
+function violation(
+  subject: string,
+  rule: Rule,
+  operations: readonly { readonly id: string }[],
+  text: string,
+): Violation {
   return { rule, subject, operations: namesOf(operations), text };
 }

@@ -1,26 +1,26 @@
 /** Initializes a test cluster's roles, keyspaces and tables, as `picl-idp cluster init --ring` does. */
 
-import { type InitializeParts, initializeRing } from '../../../app/operator/cluster/initialize-ring.ts';
-import { openRingSession } from '../../../app/operator/cluster/ring-session.ts';
+import { type InitializeOptions, initializeCluster } from '../../../app/operator/cluster/initialize-ring.ts';
+import { openCqlSession } from '../../../app/operator/cluster/ring-session.ts';
 import { ringFileTarget } from '../../../operator/cluster/ring-file.ts';
 import { loginsOf } from '../../../operator/cluster/target.ts';
 import { runner, systemClock } from '../../../operator/this-process.ts';
 
 /** @param file the cluster description. Its supervisor must be running. */
-export async function bringUp(file: string, onProgress: InitializeParts['onProgress']): Promise<void> {
+export async function bringUp(file: string, onProgress: InitializeOptions['onProgress']): Promise<void> {
   const target = ringFileTarget(file, { contact: undefined });
   const { plan, contact } = target;
   const hosts = target.openHosts();
-  const parts: InitializeParts = {
+  const deps: InitializeOptions = {
     ...{ plan, contact, hosts, onProgress },
     logins: await loginsOf(target),
     atOnce: plan.nodes.length,
     runner: runner(),
-    open: openRingSession,
+    open: openCqlSession,
     clock: systemClock,
   };
   try {
-    await initializeRing(parts);
+    await initializeCluster(deps);
   } finally {
     await hosts.close();
   }

@@ -11,16 +11,16 @@ import { writeConfiguration } from '../../../app/cassandra-node/configuration/fi
 import { readJoinMode } from '../../../app/cassandra-node/configuration/joining.ts';
 import { nodeSecretSchema } from '../../../app/cassandra-node/configuration/node-secret.ts';
 import { JAVA_ARGUMENTS_FILE, renderNode } from '../../../app/cassandra-node/configuration/render.ts';
-import { secludedIfRestored } from '../../../app/cassandra-node/configuration/seclusion.ts';
-import { takeVolume, type VolumeConfig } from '../../../app/cassandra-node/configuration/volume.ts';
+import { isolateIfRestored } from '../../../app/cassandra-node/configuration/seclusion.ts';
+import { type VolumeConfig, validateVolume } from '../../../app/cassandra-node/configuration/volume.ts';
 import { readJsonSecret } from '../../../app/platform/secrets.ts';
 import { secretFile } from '../../../operator/keys/file-store.ts';
-import { everyRegion, initialToken, type RingDescription, type RingNode, seedsOf } from './plan.ts';
+import { everyRegion, initialToken, seedsOf, type TestClusterDescription, type TestNode } from './plan.ts';
 
 const JMX_PORT = 7199;
 
 export interface ConfigureOptions {
-  readonly description: RingDescription;
+  readonly description: TestClusterDescription;
   /** The directory for the node's configuration and data. */
   readonly folder: string;
   readonly jarsFolder: string;
@@ -28,7 +28,7 @@ export interface ConfigureOptions {
 
 /** Returns the node's volume settings, as `cassandra-node` has them on AWS. */
 export function volumeOf(
-  { name, dataCentre, rack }: RingNode,
+  { name, dataCentre, rack }: TestNode,
   { description, folder }: Pick<ConfigureOptions, 'description' | 'folder'>,
 ): VolumeConfig {
   return {
@@ -46,7 +46,7 @@ export function volumeOf(
  * @throws StartRefused, as on AWS, if the volume is empty and no join mode is set.
  */
 export async function configureNode(
-  node: RingNode,
+  node: TestNode,
   { description, folder, jarsFolder }: ConfigureOptions,
 ): Promise<string> {
   const { clusterName, secretsFolder } = description;
@@ -55,7 +55,7 @@ export async function configureNode(
   const configurationFolder = join(folder, 'conf');
   const volume = volumeOf(node, { description, folder });
   const joins = await readJoinMode(volume.RING_NODE_DATA_FOLDER);
-  await takeVolume(volume, { now: Date.now(), claimVolume: false, thoughAway: false });
+  await validateVolume(volume, { now: Date.now(), claimVolume: false, thoughAway: false });
   const described: RingNodeDescription = {
     ...{ name, address, cluster: clusterName, dataCentre, rack, seeds },
     dataFolder: volume.RING_NODE_DATA_FOLDER,
@@ -77,6 +77,6 @@ export async function configureNode(
   const secret = await readJsonSecret(`file:${secretFile(secretsFolder, `ring-node/${name}`)}`, nodeSecretSchema);
   await mkdir(configurationFolder, { recursive: true });
   const files = renderNode(described, secret, { now: Date.now() });
-  await writeConfiguration(configurationFolder, secludedIfRestored(files, joins));
+  await writeConfiguration(configurationFolder, isolateIfRestored(files, joins));
   return join(configurationFolder, JAVA_ARGUMENTS_FILE);
 }

@@ -8,7 +8,7 @@ import { missingForCassandra } from '../../cassandra/jars.ts';
 const MEMORY_BYTES_MIN = 7.5 * 2 ** 30;
 
 /** Lists the missing prerequisites, with installation hints. */
-export function missingForRing(): readonly string[] {
+export function missingClusterPrerequisites(): readonly string[] {
   const missing = [...missingForCassandra()];
   const runs = (command: string, ...parameters: string[]) => spawnSync(command, parameters).status === 0;
   if (process.platform !== 'linux') missing.push('Linux');

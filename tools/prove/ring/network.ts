@@ -4,22 +4,26 @@
  */
 
 import { execFileSync } from 'node:child_process';
-import { meetingAddresses, networkOf, type RingNode, type RingRegion } from './plan.ts';
+import { hubLinkAddresses, networkOf, type TestNode, type TestRegion } from './plan.ts';
 
-export interface RingNetwork {
+export interface ClusterNetwork {
   /** Returns the command prefix that runs a program in a node's namespace. */
-  within(node: RingNode): readonly string[];
+  within(node: TestNode): readonly string[];
   /** Drops all packets between two regions, in both directions, without an error to either side. */
-  cut(one: RingRegion, other: RingRegion): void;
-  heal(one: RingRegion, other: RingRegion): void;
+  cut(one: TestRegion, other: TestRegion): void;
+  heal(one: TestRegion, other: TestRegion): void;
 }
 
 /** Generous, because a timeout on a loaded host would leak namespaces. */
-const IP_MS_MAX = 60_000;
+const IP_TIMEOUT_MS = 60_000;
 
 /** Runs `ip`. @throws Error with its stderr. */
 function ip(...parameters: readonly string[]): string {
-  return execFileSync('ip', parameters, { encoding: 'utf8', timeout: IP_MS_MAX, stdio: ['ignore', 'pipe', 'pipe'] });
+  return execFileSync('ip', parameters, {
+    encoding: 'utf8',
+    timeout: IP_TIMEOUT_MS,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
 }
 
 function nameOf(slot: number, part: string): string {
@@ -30,9 +34,9 @@ function nameOf(slot: number, part: string): string {
  * Creates a slot's network, which must not exist yet. The caller's namespace gets routes to every node that partitions
  * do not affect.
  */
-export function makeNetwork(slot: number, regions: readonly RingRegion[]): RingNetwork {
+export function makeNetwork(slot: number, regions: readonly TestRegion[]): ClusterNetwork {
   const hub = nameOf(slot, 'hub');
-  const { hub: hubAddress, user: userAddress } = meetingAddresses(slot);
+  const { hub: hubAddress, user: userAddress } = hubLinkAddresses(slot);
   ip('netns', 'add', hub);
   ip('-n', hub, 'link', 'set', 'lo', 'up');
   ip('netns', 'exec', hub, 'sh', '-c', 'echo 1 >/proc/sys/net/ipv4/ip_forward');
@@ -51,7 +55,7 @@ export function makeNetwork(slot: number, regions: readonly RingRegion[]): RingN
       ip('-n', namespace, 'route', 'add', 'default', 'via', hubAddress, 'src', address);
     }
   }
-  const bothWays = (action: 'add' | 'del', one: RingRegion, other: RingRegion) => {
+  const bothWays = (action: 'add' | 'del', one: TestRegion, other: TestRegion) => {
     for (const [from, to] of [
       [one, other],
       [other, one],

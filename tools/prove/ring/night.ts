@@ -2,14 +2,14 @@
 
 import { ringFileTarget } from '../../../operator/cluster/ring-file.ts';
 import { backupSets } from '../../../operator/ring/restore/backup-sets.ts';
-import type { Ring } from './ring.ts';
+import type { TestCluster } from './ring.ts';
 
 /**
  * Backs up the serving nodes one after another.
  * @param between runs after the first node's backup.
  * @returns the backup name for `picl-idp ring restore`.
  */
-export async function backUp(ring: Ring, between?: () => Promise<unknown>): Promise<string> {
+export async function backUp(ring: TestCluster, between?: () => Promise<unknown>): Promise<string> {
   for (const [index, node] of ring.nodes.entries()) {
     await ring.backup(node);
     if (index === 0) await between?.();

@@ -2,7 +2,7 @@
 
 import { CQL_PORT, HEALTH_PORT, MANAGEMENT_PORT, STORAGE_PORT } from '../../../lib/ports.ts';
 
-export interface RingNode {
+export interface TestNode {
   /** As in an environment: ring-1, ring-2 and so on. */
   readonly name: string;
   readonly dataCentre: string;
@@ -16,18 +16,18 @@ export interface RingNode {
   readonly seed: boolean;
 }
 
-export interface RingRegion {
+export interface TestRegion {
   readonly name: string;
   /** A witness has claims only. */
   readonly holds: 'everything' | 'claims';
   readonly replicationFactor: number;
-  readonly nodes: readonly RingNode[];
+  readonly nodes: readonly TestNode[];
   /** The journal location of a serving region. */
   readonly journal?: string;
 }
 
 /** The contents of the file that `picl-idp cluster init --ring` reads. */
-export interface RingDescription {
+export interface TestClusterDescription {
   readonly clusterName: string;
   /** The cluster's index on this host, which determines its addresses and namespace names. */
   readonly slot: number;
@@ -41,11 +41,11 @@ export interface RingDescription {
   readonly backupsFolder: string;
   readonly accountsHost: string;
   /** The initial regions. */
-  readonly regions: readonly RingRegion[];
+  readonly regions: readonly TestRegion[];
   /** An extra region that tests can add and remove. */
-  readonly witness: RingRegion;
+  readonly witness: TestRegion;
   /** One spare node per rack of the first region. Spares have a namespace and secrets, but are not cluster members. */
-  readonly spares: readonly RingNode[];
+  readonly spares: readonly TestNode[];
 }
 
 /** The host in the public URL of all test services. */
@@ -55,14 +55,14 @@ export const ACCOUNTS_HOST = 'accounts.example:9000';
 export const SLOTS_MAX = 20;
 const SLOT_WIDTH = 10;
 
-type RegionPlace = Pick<RingRegion, 'name' | 'holds'> & { readonly zones: readonly string[] };
+type RegionSpec = Pick<TestRegion, 'name' | 'holds'> & { readonly zones: readonly string[] };
 
 /** The regions that run services. */
-const SERVING: readonly RegionPlace[] = [
+const SERVING: readonly RegionSpec[] = [
   { name: 'us-east-1', holds: 'everything', zones: ['use1-az1', 'use1-az2', 'use1-az4'] },
   { name: 'us-west-2', holds: 'everything', zones: ['usw2-az1', 'usw2-az2', 'usw2-az3'] },
 ];
-const WITNESS: RegionPlace = { name: 'us-east-2', holds: 'claims', zones: ['use2-az1'] };
+const WITNESS: RegionSpec = { name: 'us-east-2', holds: 'claims', zones: ['use2-az1'] };
 
 /**
  * Plans the nodes, with addresses from 198.18.0.0/15, the range reserved for network testing.
@@ -72,7 +72,7 @@ const WITNESS: RegionPlace = { name: 'us-east-2', holds: 'claims', zones: ['use2
 export function planRegions(
   slot: number,
   nodesPerRegion: number,
-): Pick<RingDescription, 'regions' | 'witness' | 'spares'> {
+): Pick<TestClusterDescription, 'regions' | 'witness' | 'spares'> {
   const regions = SERVING.map((place, index) =>
     planRegion(place, { network: slot * SLOT_WIDTH + index + 1, before: index * nodesPerRegion, nodesPerRegion }),
   );
@@ -104,10 +104,10 @@ interface RegionNumbers {
 }
 
 function planRegion(
-  { name, holds, zones }: RegionPlace,
+  { name, holds, zones }: RegionSpec,
   { network, before, nodesPerRegion }: RegionNumbers,
-): RingRegion {
-  const nodes = zones.slice(0, nodesPerRegion).map((rack, index): RingNode => {
+): TestRegion {
+  const nodes = zones.slice(0, nodesPerRegion).map((rack, index): TestNode => {
     const address = `198.18.${network}.${index + 1}`;
     return {
       name: `ring-${before + index + 1}`,
@@ -125,12 +125,12 @@ function planRegion(
 }
 
 /** The seeds, which all nodes contact first. */
-export function seedsOf({ regions }: RingDescription): readonly RingNode[] {
+export function seedsOf({ regions }: TestClusterDescription): readonly TestNode[] {
   return regions.flatMap(({ nodes }) => nodes.filter(({ seed }) => seed));
 }
 
 /** Returns all regions, including the witness and the spare nodes. */
-export function everyRegion({ regions, witness, spares }: RingDescription): readonly RingRegion[] {
+export function everyRegion({ regions, witness, spares }: TestClusterDescription): readonly TestRegion[] {
   return [...regions, witness].map((region) => ({
     ...region,
     nodes: [...region.nodes, ...spares.filter(({ dataCentre }) => dataCentre === region.name)],
@@ -138,29 +138,29 @@ export function everyRegion({ regions, witness, spares }: RingDescription): read
 }
 
 /** Returns a region's CIDR block. */
-export function networkOf({ nodes }: RingRegion): string {
+export function networkOf({ nodes }: TestRegion): string {
   return `${nodes[0]?.address.replace(/\d+$/, '0')}/24`;
 }
 
 /** Returns the addresses of the link between a slot's hub and the test process. */
-export function meetingAddresses(slot: number): { readonly hub: string; readonly user: string } {
+export function hubLinkAddresses(slot: number): { readonly hub: string; readonly user: string } {
   const network = `198.18.${slot * SLOT_WIDTH}`;
   return { hub: `${network}.254`, user: `${network}.1` };
 }
 
-const RING_TOKENS = 2n ** 64n;
+const TOKEN_RANGE = 2n ** 64n;
 const LEAST_TOKEN = -(2n ** 63n);
 /** Two nodes must not have the same token. */
-const SHIFT_OF_A_REGION = 1000n;
+const REGION_TOKEN_OFFSET = 1000n;
 
 /** Returns the node's single token. Tokens are evenly spaced within a region, with a small offset per region. */
-export function initialToken(regions: readonly RingRegion[], name: string): string {
+export function initialToken(regions: readonly TestRegion[], name: string): string {
   for (const [index, { nodes, replicationFactor: racks }] of regions.entries()) {
     const place = nodes.findIndex((node) => node.name === name);
     if (place < 0) continue;
     // A spare's token is half the token range away from the other node in its rack.
-    const offset = (RING_TOKENS / BigInt(racks)) * BigInt(place % racks) + (place < racks ? 0n : RING_TOKENS / 2n + 1n);
-    const token = LEAST_TOKEN + (offset % RING_TOKENS) + SHIFT_OF_A_REGION * BigInt(index + 1);
+    const offset = (TOKEN_RANGE / BigInt(racks)) * BigInt(place % racks) + (place < racks ? 0n : TOKEN_RANGE / 2n + 1n);
+    const token = LEAST_TOKEN + (offset % TOKEN_RANGE) + REGION_TOKEN_OFFSET * BigInt(index + 1);
     return String(token);
   }
   throw new RangeError(`the cluster has no node ${name}`);

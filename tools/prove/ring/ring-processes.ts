@@ -6,14 +6,14 @@ import { openSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type Admission, admitNode } from '../../../app/cassandra-node/configuration/admit.ts';
-import { type JoinMode, noteMember } from '../../../app/cassandra-node/configuration/joining.ts';
+import { type JoinMode, markJoined } from '../../../app/cassandra-node/configuration/joining.ts';
 import { RELOAD_MS_MAX, reloadCertificates } from '../../../app/cassandra-node/configuration/running.ts';
 import { hasRows, StartRefused } from '../../../app/cassandra-node/configuration/volume.ts';
 import { createManagementClient } from '../../../app/cassandra-node/management/client.ts';
 import { copyBack, takeBackup } from './backups.ts';
 import { type ConfigureOptions, configureNode, volumeOf } from './configuration.ts';
-import type { RingNetwork } from './network.ts';
-import type { RingNode } from './plan.ts';
+import type { ClusterNetwork } from './network.ts';
+import type { TestNode } from './plan.ts';
 import { waitUntilServing } from './standing.ts';
 
 type NodeState = 'stopped' | 'running' | 'frozen';
@@ -25,75 +25,75 @@ export interface NodeStatus {
 }
 
 /** Each method waits for completion, except `start`, which resolves once the process is spawned. */
-export interface RingProcesses {
+export interface NodeProcesses {
   /**
    * Configures and starts the node, unless it is running. As on AWS, a node without data does not start until it is
    * admitted.
    */
-  start(node: RingNode): Promise<void>;
+  start(node: TestNode): Promise<void>;
   /** Admits and starts a node without data, as `cassandra-node admit` does. */
-  admit(node: RingNode, mode: JoinMode | undefined): Promise<Admission>;
+  admit(node: TestNode, mode: JoinMode | undefined): Promise<Admission>;
   /** Reloads a running node's secret and certificates, as SSM State Manager does on AWS. */
-  correct(node: RingNode): Promise<void>;
+  correct(node: TestNode): Promise<void>;
   /** Stops the node gracefully, flushing its memtables. A paused node is resumed so that it can exit. */
-  stop(node: RingNode): Promise<void>;
-  kill(node: RingNode): Promise<void>;
+  stop(node: TestNode): Promise<void>;
+  kill(node: TestNode): Promise<void>;
   /** Kills the node and deletes its files. */
-  erase(node: RingNode): Promise<void>;
+  erase(node: TestNode): Promise<void>;
   /** Takes a point-in-time copy of the node's files, like a volume snapshot. */
-  backup(node: RingNode): Promise<void>;
+  backup(node: TestNode): Promise<void>;
   /** Erases the node and restores its files from a backup. */
-  restore(node: RingNode, backup: string): Promise<void>;
-  hasRows(node: RingNode): Promise<boolean>;
-  freeze(node: RingNode): void;
-  thaw(node: RingNode): void;
-  status(node: RingNode): NodeStatus;
+  restore(node: TestNode, backup: string): Promise<void>;
+  hasRows(node: TestNode): Promise<boolean>;
+  freeze(node: TestNode): void;
+  thaw(node: TestNode): void;
+  status(node: TestNode): NodeStatus;
 }
 
-type RingProcessesOptions = Omit<ConfigureOptions, 'folder'> & {
-  readonly network: RingNetwork;
+type NodeProcessesOptions = Omit<ConfigureOptions, 'folder'> & {
+  readonly network: ClusterNetwork;
   /** Holds one directory per node. */
   readonly runFolder: string;
 };
 
-const STOP_MS_MAX = 60_000;
+const STOP_TIMEOUT_MS = 60_000;
 /** Long enough for a node to stream its data on a loaded host. */
-const MEMBER_MS_MAX = 1_800_000;
+const JOIN_TIMEOUT_MS = 1_800_000;
 
-export function createRingProcesses({ network, runFolder, ...configuration }: RingProcessesOptions): RingProcesses {
+export function createNodeProcesses({ network, runFolder, ...configuration }: NodeProcessesOptions): NodeProcesses {
   const running = new Map<string, { readonly child: ChildProcess; frozen: boolean }>();
 
-  const folderOf = ({ name }: RingNode) => join(runFolder, name);
-  const end = async (node: RingNode, signal: 'SIGTERM' | 'SIGKILL') => {
+  const folderOf = ({ name }: TestNode) => join(runFolder, name);
+  const terminate = async (node: TestNode, signal: 'SIGTERM' | 'SIGKILL') => {
     const child = running.get(node.name)?.child;
     if (child === undefined) return;
     const ended = once(child, 'exit');
     child.kill(signal);
     child.kill('SIGCONT');
-    const timer = setTimeout(() => child.kill('SIGKILL'), STOP_MS_MAX);
+    const timer = setTimeout(() => child.kill('SIGKILL'), STOP_TIMEOUT_MS);
     await ended.finally(() => clearTimeout(timer));
   };
-  const erase = async (node: RingNode) => {
-    await end(node, 'SIGKILL');
+  const erase = async (node: TestNode) => {
+    await terminate(node, 'SIGKILL');
     await rm(folderOf(node), { recursive: true, force: true });
   };
-  const signal = (node: RingNode, frozen: boolean) => {
+  const signal = (node: TestNode, frozen: boolean) => {
     const process = running.get(node.name);
     if (process === undefined) throw new Error(`${node.name} is not running`);
     process.child.kill(frozen ? 'SIGSTOP' : 'SIGCONT');
     process.frozen = frozen;
   };
 
-  const volumeFor = (node: RingNode) => volumeOf(node, { ...configuration, folder: folderOf(node) });
+  const volumeFor = (node: TestNode) => volumeOf(node, { ...configuration, folder: folderOf(node) });
   /** Records that the node has joined. On AWS, the node's sidecar process does this. */
-  const forgetOnceMember = async (node: RingNode) => {
+  const recordJoin = async (node: TestNode) => {
     const stillWorthIt = () => {
       if (!running.has(node.name)) throw new Error(`${node.name} exited`);
     };
-    await waitUntilServing(node, { msMax: MEMBER_MS_MAX, stillWorthIt });
-    await noteMember(volumeFor(node).RING_NODE_DATA_FOLDER);
+    await waitUntilServing(node, { msMax: JOIN_TIMEOUT_MS, stillWorthIt });
+    await markJoined(volumeFor(node).RING_NODE_DATA_FOLDER);
   };
-  const start = async (node: RingNode) => {
+  const start = async (node: TestNode) => {
     if (running.has(node.name)) return;
     const folder = folderOf(node);
     await mkdir(folder, { recursive: true });
@@ -114,7 +114,7 @@ export function createRingProcesses({ network, runFolder, ...configuration }: Ri
     child.once('exit', () => running.delete(node.name));
     await once(child, 'spawn');
     // If the node exits before it has joined, it keeps its join mode for the next start.
-    forgetOnceMember(node).catch(() => undefined);
+    recordJoin(node).catch(() => undefined);
   };
 
   return {
@@ -125,8 +125,8 @@ export function createRingProcesses({ network, runFolder, ...configuration }: Ri
       const management = createManagementClient({ url: node.managementUrl, timeoutMs: RELOAD_MS_MAX });
       await reloadCertificates(management).finally(() => management.close());
     },
-    stop: (node) => end(node, 'SIGTERM'),
-    kill: (node) => end(node, 'SIGKILL'),
+    stop: (node) => terminate(node, 'SIGTERM'),
+    kill: (node) => terminate(node, 'SIGKILL'),
     erase,
     backup: async (node) => {
       signal(node, true);

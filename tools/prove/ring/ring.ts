@@ -4,56 +4,56 @@ import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { RingAccess } from '../../../app/box/ring/ring.ts';
+import type { CassandraConnection } from '../../../app/box/ring/ring.ts';
 import type { JoinMode } from '../../../app/cassandra-node/configuration/joining.ts';
 import type { RingRole } from '../../../app/operator/cluster/logins.ts';
 import type { StoreSettings } from '../../../app/storage/settings.ts';
 import { secretFile } from '../../../operator/keys/file-store.ts';
-import type { RingDescription, RingNode, RingRegion } from './plan.ts';
-import { type RingStatus, runFiles } from './run-files.ts';
-import { waitUntilServing, waitUntilTogether } from './standing.ts';
+import type { TestClusterDescription, TestNode, TestRegion } from './plan.ts';
+import { runFiles, type SupervisorStatus } from './run-files.ts';
+import { waitForGossip, waitUntilServing } from './standing.ts';
 import { supervisorClient } from './supervisor-client.ts';
 
-export interface Ring {
+export interface TestCluster {
   /** For `picl-idp cluster init --ring`. */
   readonly file: string;
-  readonly description: RingDescription;
+  readonly description: TestClusterDescription;
   /** The nodes of the serving regions, in region order. */
-  readonly nodes: readonly RingNode[];
-  readonly witness: RingNode;
+  readonly nodes: readonly TestNode[];
+  readonly witness: TestNode;
   /** Returns the store settings for a role in a region. */
   settings(region: string, role: RingRole): Extract<StoreSettings, { STORE: 'cassandra' }>;
   /** Returns the same settings as options for a box. */
-  access(region: string): RingAccess;
-  status(): Promise<RingStatus>;
+  access(region: string): CassandraConnection;
+  status(): Promise<SupervisorStatus>;
   /** Partitions two regions from each other. Both still reach the third, and this process reaches all nodes. */
   cut(one: string, other: string): Promise<void>;
   heal(one: string, other: string): Promise<void>;
   /** Sends SIGKILL to a node. */
-  kill(node: RingNode): Promise<void>;
+  kill(node: TestNode): Promise<void>;
   /** Starts an empty node with the given join mode, without waiting for it. */
-  admit(node: RingNode, mode: JoinMode): Promise<void>;
+  admit(node: TestNode, mode: JoinMode): Promise<void>;
   /** Kills a node and deletes its files, to simulate a lost volume. */
-  erase(node: RingNode): Promise<void>;
+  erase(node: TestNode): Promise<void>;
   /** Takes a backup of a running node. */
-  backup(node: RingNode): Promise<void>;
+  backup(node: TestNode): Promise<void>;
   /** Pauses a node with SIGSTOP. Its connections stay open but it does not respond. */
-  freeze(node: RingNode): Promise<void>;
-  thaw(node: RingNode): Promise<void>;
+  freeze(node: TestNode): Promise<void>;
+  thaw(node: TestNode): Promise<void>;
   /** Reloads a running node's secret and certificates. */
-  correct(node: RingNode): Promise<void>;
+  correct(node: TestNode): Promise<void>;
   /** Stops a node gracefully. */
-  stop(node: RingNode): Promise<void>;
+  stop(node: TestNode): Promise<void>;
   /** Starts a node, and does not wait for it. */
-  raise(node: RingNode): Promise<void>;
+  startInBackground(node: TestNode): Promise<void>;
   /** Starts a node, and waits until it serves. */
-  start(node: RingNode): Promise<void>;
+  start(node: TestNode): Promise<void>;
   /** Waits until the nodes all see each other as up. @param nodes defaults to the nodes of the serving regions. */
-  together(nodes?: readonly RingNode[]): Promise<void>;
+  waitUntilAllUp(nodes?: readonly TestNode[]): Promise<void>;
   /** Adds a single-node third region that replicates claims and roles, until the cluster is released. */
   addWitness(): Promise<void>;
   /** Returns the directory with a node's data, configuration and log. */
-  folderOf(node: RingNode): string;
+  folderOf(node: TestNode): string;
   /** Releases the cluster. The supervisor undoes any injected faults before the next user gets it. */
   close(): Promise<void>;
   /** Destroys the cluster and waits for the cleanup. Use it only on a cluster that this process started for itself. */
@@ -61,22 +61,22 @@ export interface Ring {
 }
 
 const POLL_MS = 50;
-const TOGETHER_MS_MAX = 180_000;
+const GOSSIP_TIMEOUT_MS = 180_000;
 /** After an hour of load, a starting node has much to replay, and competes with the continuing load. */
-const SERVING_MS_MAX = 600_000;
+const START_TIMEOUT_MS = 600_000;
 
 /** Waits for exclusive use of a running cluster. */
-export async function openRing(runFolder: string): Promise<Ring> {
+export async function acquireTestCluster(runFolder: string): Promise<TestCluster> {
   const files = runFiles(runFolder);
-  const description: RingDescription = JSON.parse(await readFile(files.ring, 'utf8'));
+  const description: TestClusterDescription = JSON.parse(await readFile(files.ring, 'utf8'));
   const supervisor = supervisorClient(files.socket);
-  const giveBack = await supervisor.turn();
+  const release = await supervisor.lock();
   const { regions, secretsFolder } = description;
   const nodes = regions.flatMap((region) => region.nodes);
   const [witness] = description.witness.nodes;
   if (witness === undefined) throw new RangeError(`${files.ring} names no witness`);
-  const act = ({ name }: RingNode, action: string) => supervisor.post(`/nodes/${name}/${action}`);
-  const settings: Ring['settings'] = (region, role) =>
+  const act = ({ name }: TestNode, action: string) => supervisor.post(`/nodes/${name}/${action}`);
+  const settings: TestCluster['settings'] = (region, role) =>
     settingsOf(regionOf(regions, region), secretFile(secretsFolder, `ring-role/${role}`));
   return {
     file: files.ring,
@@ -112,17 +112,17 @@ export async function openRing(runFolder: string): Promise<Ring> {
     thaw: (node) => act(node, 'thaw'),
     correct: (node) => act(node, 'correct'),
     stop: (node) => act(node, 'stop'),
-    raise: (node) => act(node, 'start'),
+    startInBackground: (node) => act(node, 'start'),
     start: async (node) => {
       await act(node, 'start');
       const { state } = (await supervisor.status())?.nodes.find(({ name }) => name === node.name) ?? {};
       if (state === 'stopped') throw new Error(`${node.name} did not start: it has no data and must be admitted first`);
-      await waitUntilServing(node, { msMax: SERVING_MS_MAX });
+      await waitUntilServing(node, { msMax: START_TIMEOUT_MS });
     },
-    together: (those = nodes) => waitUntilTogether(those, { msMax: TOGETHER_MS_MAX }),
+    waitUntilAllUp: (those = nodes) => waitForGossip(those, { msMax: GOSSIP_TIMEOUT_MS }),
     addWitness: () => supervisor.post('/witness'),
     folderOf: ({ name }) => join(dirname(files.ring), name),
-    close: async () => giveBack(),
+    close: async () => release(),
     end: async () => {
       process.kill(Number(await readFile(files.pid, 'utf8')), 'SIGTERM');
       while (existsSync(runFolder)) await sleep(POLL_MS);
@@ -130,13 +130,13 @@ export async function openRing(runFolder: string): Promise<Ring> {
   };
 }
 
-function regionOf(regions: readonly RingRegion[], name: string): RingRegion {
+function regionOf(regions: readonly TestRegion[], name: string): TestRegion {
   const region = regions.find((one) => one.name === name);
   if (region !== undefined) return region;
   throw new RangeError(`region must be one of ${regions.map((one) => one.name).join(', ')}, got ${name}`);
 }
 
-function settingsOf({ name, nodes }: RingRegion, roleSecret: string) {
+function settingsOf({ name, nodes }: TestRegion, roleSecret: string) {
   return {
     STORE: 'cassandra',
     CASSANDRA_CONTACT_POINTS: nodes.map(({ address }) => address),

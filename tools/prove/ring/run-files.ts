@@ -5,7 +5,7 @@ import type { ProcessIdentity } from './process-identity.ts';
 import type { NodeStatus } from './ring-processes.ts';
 
 /** The cluster that a supervisor should create. */
-export interface RingRequest {
+export interface SupervisorRequest {
   /** The cluster is destroyed when this process exits. */
   readonly owner: ProcessIdentity;
   /** Nodes per serving region. */
@@ -14,7 +14,7 @@ export interface RingRequest {
   readonly begins: 'ready' | 'bare';
 }
 
-export interface RingStatus {
+export interface SupervisorStatus {
   readonly phase: 'starting' | 'ready' | 'failed';
   /** Startup progress messages. */
   readonly progress: readonly string[];

@@ -1,26 +1,26 @@
 /** Changes the schema of a test cluster, using the operator role. */
 
 import { ringLoginSchema } from '../../../app/operator/cluster/logins.ts';
-import { openRingSession } from '../../../app/operator/cluster/ring-session.ts';
+import { openCqlSession } from '../../../app/operator/cluster/ring-session.ts';
 import { readJsonSecret } from '../../../app/platform/secrets.ts';
 import { awaitAgreement } from '../../../app/storage/cassandra/schema-agreement.ts';
 import { secretFile } from '../../../operator/keys/file-store.ts';
 import { systemClock } from '../../../operator/this-process.ts';
-import type { RingDescription } from './plan.ts';
+import type { TestClusterDescription } from './plan.ts';
 
 /**
  * Runs DDL statements, waiting for schema agreement after each. @param regions the regions that must agree; by default
  * the serving ones.
  */
 export async function changeSchema(
-  description: RingDescription,
+  description: TestClusterDescription,
   changes: readonly string[],
-  { regions = description.regions }: Partial<Pick<RingDescription, 'regions'>> = {},
+  { regions = description.regions }: Partial<Pick<TestClusterDescription, 'regions'>> = {},
 ): Promise<void> {
   const nodes = regions.flatMap((region) => region.nodes.map(({ address }) => address));
   const [first] = description.regions.flatMap((region) => region.nodes);
   if (first === undefined) throw new RangeError('the cluster has no nodes');
-  const session = await openRingSession(
+  const session = await openCqlSession(
     { host: first.address, port: first.cqlPort, certificateName: undefined },
     await readJsonSecret(`file:${secretFile(description.secretsFolder, 'ring-role/operator')}`, ringLoginSchema),
   );

@@ -26,12 +26,12 @@ interface Slot {
 export function takeSlot(runFolder: string): Slot {
   mkdirSync(FOLDER, { recursive: true });
   let taken: Slot | undefined;
-  let refusal: unknown;
+  let lockError: unknown;
   for (let number = 0; number < SLOTS_MAX; number += 1) {
-    if (taken !== undefined && !existsSync(noteOf(number))) continue;
+    if (taken !== undefined && !existsSync(slotFile(number))) continue;
     const unlock = lockOf(number);
     if (unlock instanceof Error) {
-      refusal = unlock;
+      lockError = unlock;
       continue;
     }
     removeLeftovers(number);
@@ -39,25 +39,25 @@ export function takeSlot(runFolder: string): Slot {
       unlock();
       continue;
     }
-    writeFileSync(noteOf(number), runFolder);
+    writeFileSync(slotFile(number), runFolder);
     const release = () => {
       removeLeftovers(number);
       unlock();
     };
     taken = { number, release };
   }
-  if (taken === undefined) throw new Error(`all ${SLOTS_MAX} test cluster slots are in use`, { cause: refusal });
+  if (taken === undefined) throw new Error(`all ${SLOTS_MAX} test cluster slots are in use`, { cause: lockError });
   return taken;
 }
 
-function noteOf(number: number): string {
+function slotFile(number: number): string {
   return join(FOLDER, String(number));
 }
 
 /** The OS releases the lock when the process exits, even on a crash. */
 function lockOf(number: number): (() => void) | Error {
   try {
-    return lockForWriting(noteOf(number));
+    return lockForWriting(slotFile(number));
   } catch (error) {
     return error instanceof Error ? error : new Error(String(error));
   }
@@ -65,8 +65,8 @@ function lockOf(number: number): (() => void) | Error {
 
 function removeLeftovers(number: number): void {
   removeNetwork(number);
-  if (!existsSync(noteOf(number))) return;
-  const folder = readFileSync(noteOf(number), 'utf8');
+  if (!existsSync(slotFile(number))) return;
+  const folder = readFileSync(slotFile(number), 'utf8');
   if (basename(folder).startsWith(RUN_FOLDER_PREFIX)) rmSync(folder, { recursive: true, force: true });
-  rmSync(noteOf(number));
+  rmSync(slotFile(number));
 }

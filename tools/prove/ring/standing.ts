@@ -3,12 +3,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ManagementError } from '../../../app/cassandra-node/management/client.ts';
 import { stateOf } from './management.ts';
-import type { RingNode } from './plan.ts';
+import type { TestNode } from './plan.ts';
 
 const POLL_MS = 250;
 
 /** Reads a node's state, or returns undefined if it does not respond. */
-async function standingOf(node: RingNode) {
+async function tryReadState(node: TestNode) {
   try {
     return await stateOf(node);
   } catch (error) {
@@ -24,14 +24,14 @@ interface WaitOptions {
 }
 
 /** Waits until a node serves clients. @throws Error with the node's mode on timeout. */
-export async function waitUntilServing(node: RingNode, { msMax, stillWorthIt }: WaitOptions): Promise<void> {
+export async function waitUntilServing(node: TestNode, { msMax, stillWorthIt }: WaitOptions): Promise<void> {
   const deadline = Date.now() + msMax;
   for (;;) {
-    const standing = await standingOf(node);
-    if (standing?.OperationMode === 'NORMAL' && standing.NativeTransportRunning) return;
+    const state = await tryReadState(node);
+    if (state?.OperationMode === 'NORMAL' && state.NativeTransportRunning) return;
     stillWorthIt?.();
     if (Date.now() > deadline) {
-      throw new Error(`${node.name} must serve within ${msMax} ms, got ${standing?.OperationMode ?? 'no response'}`);
+      throw new Error(`${node.name} must serve within ${msMax} ms, got ${state?.OperationMode ?? 'no response'}`);
     }
     await sleep(POLL_MS);
   }
@@ -42,14 +42,11 @@ export async function waitUntilServing(node: RingNode, { msMax, stillWorthIt }: 
  * names a data center in which it knows no member.
  * @throws Error that lists the missing peers of each node.
  */
-export async function waitUntilTogether(
-  nodes: readonly RingNode[],
-  { msMax, stillWorthIt }: WaitOptions,
-): Promise<void> {
+export async function waitForGossip(nodes: readonly TestNode[], { msMax, stillWorthIt }: WaitOptions): Promise<void> {
   const deadline = Date.now() + msMax;
   for (;;) {
-    const faults = await Promise.all(nodes.map((node) => unseenBy(node, nodes)));
-    const found = faults.filter((fault) => fault !== undefined);
+    const problems = await Promise.all(nodes.map((node) => unseenBy(node, nodes)));
+    const found = problems.filter((problem) => problem !== undefined);
     if (found.length === 0) return;
     stillWorthIt?.();
     if (Date.now() > deadline) throw new Error(`not all nodes are up after ${msMax} ms: ${found.join('; ')}`);
@@ -57,11 +54,11 @@ export async function waitUntilTogether(
   }
 }
 
-async function unseenBy(node: RingNode, nodes: readonly RingNode[]): Promise<string | undefined> {
-  const standing = await standingOf(node);
-  if (standing === undefined) return `${node.name} does not respond`;
-  if (!standing.NativeTransportRunning) return `${node.name} is not serving CQL`;
-  const { LiveNodes: alive, EndpointToHostId: members } = standing;
+async function unseenBy(node: TestNode, nodes: readonly TestNode[]): Promise<string | undefined> {
+  const state = await tryReadState(node);
+  if (state === undefined) return `${node.name} does not respond`;
+  if (!state.NativeTransportRunning) return `${node.name} is not serving CQL`;
+  const { LiveNodes: alive, EndpointToHostId: members } = state;
   const unseen = nodes.filter(({ address }) => !alive.includes(address) || !Object.hasOwn(members, address));
   if (unseen.length === 0) return undefined;
   return `${node.name} does not see ${unseen.map(({ name }) => name).join(', ')}`;

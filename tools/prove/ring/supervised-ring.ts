@@ -6,21 +6,21 @@ import { JOIN_MODES } from '../../../app/cassandra-node/configuration/joining.ts
 import type { StepProgress } from '../../../app/operator/cluster/initialize-ring.ts';
 import { fetchCassandra } from '../../cassandra/jars.ts';
 import { bringUp } from './bring-up.ts';
-import { makeNetwork, type RingNetwork } from './network.ts';
-import { ACCOUNTS_HOST, everyRegion, planRegions, type RingDescription, type RingNode } from './plan.ts';
-import { createRingProcesses, type NodeStatus, type RingProcesses } from './ring-processes.ts';
+import { type ClusterNetwork, makeNetwork } from './network.ts';
+import { ACCOUNTS_HOST, everyRegion, planRegions, type TestClusterDescription, type TestNode } from './plan.ts';
+import { createNodeProcesses, type NodeProcesses, type NodeStatus } from './ring-processes.ts';
 import { runFiles } from './run-files.ts';
-import { makeRingSecrets } from './secrets.ts';
-import { waitUntilServing, waitUntilTogether } from './standing.ts';
+import { createClusterSecrets } from './secrets.ts';
+import { waitForGossip, waitUntilServing } from './standing.ts';
 import { addReplicas, removeReplicas } from './witness.ts';
 
 const NODE_ACTIONS = ['start', 'correct', 'stop', 'kill', 'freeze', 'thaw', 'erase', 'backup'] as const;
 
 /** Startup takes minutes on a host that is running other tests. */
-const START_MS_MAX = 600_000;
+const START_TIMEOUT_MS = 600_000;
 
-export interface SupervisedRing {
-  readonly description: RingDescription;
+export interface SupervisedCluster {
+  readonly description: TestClusterDescription;
   /** Starts the serving nodes, and creates the roles and keyspaces. */
   bringUp(): Promise<void>;
   /** @throws RangeError when there is no such node or action. */
@@ -43,7 +43,7 @@ export interface SupervisedRing {
   cuts(): readonly (readonly [string, string])[];
 }
 
-interface SupervisedRingOptions {
+interface SupervisedClusterOptions {
   readonly slot: number;
   readonly runFolder: string;
   readonly nodesPerRegion: number;
@@ -51,18 +51,18 @@ interface SupervisedRingOptions {
 }
 
 /** Creates the network and secrets, without starting any node. */
-export async function superviseRing({
+export async function superviseCluster({
   slot,
   runFolder,
   nodesPerRegion,
   tell,
-}: SupervisedRingOptions): Promise<SupervisedRing> {
+}: SupervisedClusterOptions): Promise<SupervisedCluster> {
   const files = runFiles(runFolder);
-  const description = planRing({ slot, runFolder, nodesPerRegion });
+  const description = planCluster({ slot, runFolder, nodesPerRegion });
   const jarsFolder = await fetchCassandra();
-  await makeRingSecrets(description);
+  await createClusterSecrets(description);
   const network = makeNetwork(slot, everyRegion(description));
-  const processes = createRingProcesses({ network, runFolder, description, jarsFolder });
+  const processes = createNodeProcesses({ network, runFolder, description, jarsFolder });
   const all = everyRegion(description).flatMap(({ nodes }) => nodes);
   const serving = description.regions.flatMap(({ nodes }) => nodes);
   const links = createLinks(description, network);
@@ -77,7 +77,7 @@ export async function superviseRing({
     description,
     bringUp: async () => {
       for (const node of serving) await processes.admit(node, 'new');
-      await startTogether(serving, { processes, tell });
+      await startAndWait(serving, { processes, tell });
       const onProgress = ({ step, state }: StepProgress) => {
         if (state === 'done') tell(`${step}: after ${seconds()}`);
       };
@@ -104,15 +104,19 @@ export async function superviseRing({
       if (!have.includes(true)) return;
       for (const [one, other] of links.cuts()) links.heal(one, other);
       for (const node of all) if (processes.status(node).state === 'frozen') processes.thaw(node);
-      await fillErased(serving, { processes, tell });
-      await startTogether(serving, { processes, tell });
+      await replaceErased(serving, { processes, tell });
+      await startAndWait(serving, { processes, tell });
       await witness.remove();
     },
     nodes: () => all.map(processes.status),
   };
 }
 
-function planRing({ slot, runFolder, nodesPerRegion }: Omit<SupervisedRingOptions, 'tell'>): RingDescription {
+function planCluster({
+  slot,
+  runFolder,
+  nodesPerRegion,
+}: Omit<SupervisedClusterOptions, 'tell'>): TestClusterDescription {
   const files = runFiles(runFolder);
   const { regions, ...others } = planRegions(slot, nodesPerRegion);
   return {
@@ -128,13 +132,13 @@ function planRing({ slot, runFolder, nodesPerRegion }: Omit<SupervisedRingOption
   };
 }
 
-function createWitness(description: RingDescription, parts: StartOptions) {
+function createWitness(description: TestClusterDescription, deps: StartOptions) {
   const { nodes } = description.witness;
-  const together = () => startTogether([...description.regions.flatMap((one) => one.nodes), ...nodes], parts);
+  const together = () => startAndWait([...description.regions.flatMap((one) => one.nodes), ...nodes], deps);
   let isMember = false;
   return {
     add: async () => {
-      for (const node of nodes) await parts.processes.admit(node, 'rebuild');
+      for (const node of nodes) await deps.processes.admit(node, 'rebuild');
       await together();
       isMember = true;
       await addReplicas(description);
@@ -143,35 +147,35 @@ function createWitness(description: RingDescription, parts: StartOptions) {
       if (!isMember) return;
       await together();
       await removeReplicas(description);
-      for (const node of nodes) await parts.processes.erase(node);
+      for (const node of nodes) await deps.processes.erase(node);
       isMember = false;
     },
   };
 }
 
 interface StartOptions {
-  readonly processes: RingProcesses;
+  readonly processes: NodeProcesses;
   readonly tell: (line: string) => void;
 }
 
 /** Replaces the nodes that a test left erased, streaming their data from the other nodes. */
-async function fillErased(nodes: readonly RingNode[], parts: StartOptions): Promise<void> {
-  const have = await Promise.all(nodes.map((node) => parts.processes.hasRows(node)));
+async function replaceErased(nodes: readonly TestNode[], deps: StartOptions): Promise<void> {
+  const have = await Promise.all(nodes.map((node) => deps.processes.hasRows(node)));
   const erased = nodes.filter((_, index) => !have[index]);
   if (erased.length === 0) return;
   const others = nodes.filter((node) => !erased.includes(node));
-  await startTogether(others, parts);
+  await startAndWait(others, deps);
   for (const node of erased) {
-    await parts.processes.admit(node, 'replace');
-    await startTogether([node], parts);
+    await deps.processes.admit(node, 'replace');
+    await startAndWait([node], deps);
   }
 }
 
 /** Starts the stopped nodes and waits until all see each other. Fails if a node exits during startup. */
-async function startTogether(nodes: readonly RingNode[], { processes, tell }: StartOptions): Promise<void> {
+async function startAndWait(nodes: readonly TestNode[], { processes, tell }: StartOptions): Promise<void> {
   const seconds = stopwatch();
-  const limits = (node: RingNode) => ({
-    msMax: START_MS_MAX,
+  const limits = (node: TestNode) => ({
+    msMax: START_TIMEOUT_MS,
     stillWorthIt: () => {
       if (processes.status(node).state === 'stopped') throw new Error(`${node.name} exited`);
     },
@@ -184,14 +188,14 @@ async function startTogether(nodes: readonly RingNode[], { processes, tell }: St
       if (wasStopped) tell(`${node.name} in ${node.dataCentre} is serving after ${seconds()}`);
     }),
   );
-  await waitUntilTogether(nodes, { msMax: START_MS_MAX });
+  await waitForGossip(nodes, { msMax: START_TIMEOUT_MS });
   tell(`all ${nodes.length} nodes see each other after ${seconds()}`);
 }
 
 function createLinks(
-  description: RingDescription,
-  network: RingNetwork,
-): Pick<SupervisedRing, 'cut' | 'heal' | 'cuts'> {
+  description: TestClusterDescription,
+  network: ClusterNetwork,
+): Pick<SupervisedCluster, 'cut' | 'heal' | 'cuts'> {
   const cuts = new Map<string, readonly [string, string]>();
   const regionOf = (name: string) => {
     const region = everyRegion(description).find((one) => one.name === name);

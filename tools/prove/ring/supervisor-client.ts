@@ -2,27 +2,27 @@
 
 import { once } from 'node:events';
 import { type ClientRequest, type IncomingMessage, request } from 'node:http';
-import type { RingStatus } from './run-files.ts';
+import type { SupervisorStatus } from './run-files.ts';
 
 interface SupervisorClient {
   /** Returns undefined if the supervisor is not listening. */
-  status(): Promise<RingStatus | undefined>;
+  status(): Promise<SupervisorStatus | undefined>;
   /** @param path for example `/nodes/ring-1/kill`. @throws Error with the supervisor's message. */
   post(path: string): Promise<void>;
   /** Waits for the cluster lock. @returns a function that releases it. Exiting the process releases it too. */
-  turn(): Promise<() => void>;
+  lock(): Promise<() => void>;
 }
 
 /** Long enough for a graceful node stop or a cluster reset. */
-const ANSWER_MS_MAX = 300_000;
+const REQUEST_TIMEOUT_MS = 300_000;
 
 /** @param socket the supervisor's Unix socket. */
 export function supervisorClient(socket: string): SupervisorClient {
   const send = async (method: string, path: string): Promise<string> => {
     // A new connection for each request: a busy supervisor may have closed a reused one without notice.
-    const asked = request({ socketPath: socket, method, path, timeout: ANSWER_MS_MAX, agent: false });
-    asked.once('timeout', () => asked.destroy(new Error(`no response within ${ANSWER_MS_MAX} ms`)));
-    const response = await responseOf(asked);
+    const outgoing = request({ socketPath: socket, method, path, timeout: REQUEST_TIMEOUT_MS, agent: false });
+    outgoing.once('timeout', () => outgoing.destroy(new Error(`no response within ${REQUEST_TIMEOUT_MS} ms`)));
+    const response = await responseOf(outgoing);
     const text = (await response.setEncoding('utf8').toArray()).join('');
     if (response.statusCode !== 200) throw new Error(`the cluster supervisor rejected ${method} ${path}: ${text}`);
     return text;
@@ -40,19 +40,19 @@ export function supervisorClient(socket: string): SupervisorClient {
     post: async (path) => {
       await send('POST', path);
     },
-    turn: async () => {
-      const asked = request({ socketPath: socket, path: '/turn', agent: false });
-      const response = await responseOf(asked);
+    lock: async () => {
+      const outgoing = request({ socketPath: socket, path: '/turn', agent: false });
+      const response = await responseOf(outgoing);
       // The connection that holds the lock must not keep the process alive.
       response.socket.unref();
       response.on('error', () => undefined);
-      return () => asked.destroy();
+      return () => outgoing.destroy();
     },
   };
 }
 
-async function responseOf(asked: ClientRequest): Promise<IncomingMessage> {
-  asked.end();
-  const [response] = await once(asked, 'response');
+async function responseOf(outgoing: ClientRequest): Promise<IncomingMessage> {
+  outgoing.end();
+  const [response] = await once(outgoing, 'response');
   return response;
 }

@@ -3,14 +3,14 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { explain } from '../../../app/operator/explain.ts';
-import type { RingStatus } from './run-files.ts';
-import type { SupervisedRing } from './supervised-ring.ts';
+import type { SupervisorStatus } from './run-files.ts';
+import type { SupervisedCluster } from './supervised-ring.ts';
 
-interface SupervisorParts {
-  readonly ring: SupervisedRing;
+interface SupervisorDeps {
+  readonly ring: SupervisedCluster;
   /** Waits for the cluster lock. @returns a function that releases it. */
   readonly takeTurn: () => Promise<() => void>;
-  readonly status: () => RingStatus;
+  readonly status: () => SupervisorStatus;
 }
 
 /**
@@ -21,9 +21,9 @@ interface SupervisorParts {
  * POST /links/REGION/REGION/cut, /links/REGION/REGION/heal
  * POST /witness
  */
-export async function serveSupervisor(socket: string, parts: SupervisorParts): Promise<void> {
+export async function serveSupervisor(socket: string, deps: SupervisorDeps): Promise<void> {
   const server = createServer((request, response) => {
-    answer(request, response, parts).catch((error: unknown) => {
+    handle(request, response, deps).catch((error: unknown) => {
       const message = explain(error);
       if (!response.headersSent) send(response, error instanceof RangeError ? 400 : 500, { message });
     });
@@ -34,15 +34,15 @@ export async function serveSupervisor(socket: string, parts: SupervisorParts): P
   await once(server, 'listening');
 }
 
-async function answer(request: IncomingMessage, response: ServerResponse, parts: SupervisorParts): Promise<void> {
-  const { ring, takeTurn, status } = parts;
+async function handle(request: IncomingMessage, response: ServerResponse, deps: SupervisorDeps): Promise<void> {
+  const { ring, takeTurn, status } = deps;
   const { pathname } = new URL(request.url ?? '/', 'http://supervisor');
   const [kind = '', one = '', other = '', action = ''] = pathname.split('/').slice(1);
   switch (`${request.method} ${kind}`) {
     case 'GET status':
       return send(response, 200, status());
     case 'GET turn':
-      return lend(response, takeTurn);
+      return holdLock(response, takeTurn);
     case 'POST nodes':
       if (other === 'admit') return send(response, 200, { state: await ring.admit(one, action) });
       await (other === 'restore' ? ring.restore(one, action) : ring.act(one, other));
@@ -64,10 +64,10 @@ async function answer(request: IncomingMessage, response: ServerResponse, parts:
   }
 }
 
-async function lend(response: ServerResponse, takeTurn: SupervisorParts['takeTurn']): Promise<void> {
-  const giveBack = await takeTurn();
-  if (response.closed) return giveBack();
-  response.once('close', giveBack);
+async function holdLock(response: ServerResponse, takeTurn: SupervisorDeps['takeTurn']): Promise<void> {
+  const release = await takeTurn();
+  if (response.closed) return release();
+  response.once('close', release);
   response.writeHead(200, { 'content-type': 'application/json' });
   response.write('{}');
 }

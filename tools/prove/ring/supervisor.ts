@@ -7,49 +7,49 @@ import { readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { explain } from '../../../app/operator/explain.ts';
 import { isAlive } from './process-identity.ts';
-import { type RingRequest, type RingStatus, runFiles } from './run-files.ts';
+import { runFiles, type SupervisorRequest, type SupervisorStatus } from './run-files.ts';
 import { takeSlot } from './slot.ts';
-import { superviseRing } from './supervised-ring.ts';
+import { superviseCluster } from './supervised-ring.ts';
 import { serveSupervisor } from './supervisor-server.ts';
-import { createTurns } from './turns.ts';
+import { createFifoLock } from './turns.ts';
 
 const OWNER_POLL_MS = 500;
 
 /** The only argument is the directory that contains request.json. */
 const [, , runFolder = ''] = process.argv;
 const files = runFiles(runFolder);
-const { owner, nodesPerRegion, begins }: RingRequest = JSON.parse(readFileSync(files.request, 'utf8'));
+const { owner, nodesPerRegion, begins }: SupervisorRequest = JSON.parse(readFileSync(files.request, 'utf8'));
 writeFileSync(`${files.pid}.new`, String(process.pid));
 renameSync(`${files.pid}.new`, files.pid);
 const slot = takeSlot(runFolder);
 
-function end(code: number): never {
+function exit(code: number): never {
   slot.release();
   process.exit(code);
 }
-process.once('SIGTERM', () => end(0));
-process.once('SIGINT', () => end(0));
+process.once('SIGTERM', () => exit(0));
+process.once('SIGINT', () => exit(0));
 process.once('uncaughtException', (error) => {
   console.error(error);
-  end(1);
+  exit(1);
 });
 setInterval(() => {
-  if (!isAlive(owner)) end(0);
+  if (!isAlive(owner)) exit(0);
 }, OWNER_POLL_MS);
 
 const progress: string[] = [];
 const tell = (line: string) => progress.push(line);
-let phase: RingStatus['phase'] = 'starting';
+let phase: SupervisorStatus['phase'] = 'starting';
 const fail = (error: unknown) => {
   phase = 'failed';
   console.error(error);
   tell(explain(error));
 };
 
-const ring = await superviseRing({ slot: slot.number, runFolder, nodesPerRegion, tell });
+const ring = await superviseCluster({ slot: slot.number, runFolder, nodesPerRegion, tell });
 await writeFile(files.ring, JSON.stringify(ring.description, null, 2));
-const takeTurn = createTurns(() => ring.mend().catch(fail));
-const status = (): RingStatus => ({
+const takeTurn = createFifoLock(() => ring.mend().catch(fail));
+const status = (): SupervisorStatus => ({
   phase,
   progress,
   nodes: ring.nodes(),

@@ -4,13 +4,13 @@
  * @param afterEach resets the cluster after each release, before the next holder gets it.
  * @returns a function that acquires the lock and resolves to its release function.
  */
-export function createTurns(afterEach: () => Promise<void>): () => Promise<() => void> {
+export function createFifoLock(afterEach: () => Promise<void>): () => Promise<() => void> {
   let free: Promise<void> = Promise.resolve();
   return async () => {
-    const { promise: ended, resolve: giveBack } = Promise.withResolvers<void>();
+    const { promise: ended, resolve: release } = Promise.withResolvers<void>();
     const before = free;
     free = before.then(() => ended).then(afterEach);
     await before;
-    return giveBack;
+    return release;
   };
 }

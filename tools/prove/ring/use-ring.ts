@@ -6,54 +6,57 @@ import { mkdtemp, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { missingForRing } from './missing-for-ring.ts';
+import { missingClusterPrerequisites } from './missing-for-ring.ts';
 import { identityOf, type ProcessIdentity } from './process-identity.ts';
-import { openRing, type Ring } from './ring.ts';
-import { type RingRequest, runFiles } from './run-files.ts';
+import { acquireTestCluster, type TestCluster } from './ring.ts';
+import { runFiles, type SupervisorRequest } from './run-files.ts';
 import { RUN_FOLDER_PREFIX } from './slot.ts';
 import { supervisorClient } from './supervisor-client.ts';
 
 /** A loaded host takes minutes to start seven JVMs. */
-const RING_START_MS_MAX = 900_000;
+const START_TIMEOUT_MS = 900_000;
 /** Timeout for a `beforeAll` that acquires the cluster. It includes waiting for other test files to release it. */
-export const RING_WAIT_MS_MAX = 2_700_000;
+export const CLUSTER_WAIT_TIMEOUT_MS = 2_700_000;
 const POLL_MS = 200;
 
 /**
  * Acquires the test run's shared cluster until `close`. The first caller starts it, and it is destroyed when the run
  * finishes. If PICL_IDP_RING is set, uses the running cluster in that directory instead.
  */
-export async function useRing(): Promise<Ring> {
+export async function useTestCluster(): Promise<TestCluster> {
   const given = process.env['PICL_IDP_RING'] || undefined;
-  const { runFolder, isNew } = given === undefined ? await ringOfRun() : { runFolder: given, isNew: false };
+  const { runFolder, isNew } = given === undefined ? await ensureSharedCluster() : { runFolder: given, isNew: false };
   await waitUntilReady(runFolder, { tells: isNew });
-  return openRing(runFolder);
+  return acquireTestCluster(runFolder);
 }
 
-interface StartRingOptions {
+interface StartClusterOptions {
   /** 1 to 3 nodes in each of the two serving regions. @default 3 */
   readonly nodesPerRegion?: number;
   /** `bare` creates the network and secrets but starts no node. @default 'ready' */
-  readonly begins?: RingRequest['begins'];
+  readonly begins?: SupervisorRequest['begins'];
 }
 
 /** Starts a private cluster, which is destroyed when this process exits. */
-export async function startRing({ nodesPerRegion = 3, begins = 'ready' }: StartRingOptions = {}): Promise<Ring> {
-  requireRing();
+export async function startTestCluster({
+  nodesPerRegion = 3,
+  begins = 'ready',
+}: StartClusterOptions = {}): Promise<TestCluster> {
+  checkPrerequisites();
   const runFolder = await mkdtemp(join(tmpdir(), RUN_FOLDER_PREFIX));
   await startSupervisor(runFolder, { owner: identityOf(process.pid), nodesPerRegion, begins });
   await waitUntilReady(runFolder, { tells: begins === 'ready' });
-  return openRing(runFolder);
+  return acquireTestCluster(runFolder);
 }
 
 /** @throws Error that lists the missing prerequisites. */
-function requireRing(): void {
-  const missing = missingForRing();
+function checkPrerequisites(): void {
+  const missing = missingClusterPrerequisites();
   if (missing.length > 0) throw new Error(`cannot run a test cluster, because this host lacks ${missing.join('; ')}`);
 }
 
-async function ringOfRun(): Promise<RunFolder> {
-  requireRing();
+async function ensureSharedCluster(): Promise<RunFolder> {
+  checkPrerequisites();
   const claimed = claimRunFolder();
   const { runFolder, owner, isNew } = claimed;
   if (isNew) await startSupervisor(runFolder, { owner, nodesPerRegion: 3, begins: 'ready' });
@@ -85,9 +88,9 @@ function ownerOfRun(): ProcessIdentity {
   return identityOf(Number(process.env['PICL_IDP_TEST_RUN'] ?? process.pid));
 }
 
-async function startSupervisor(runFolder: string, asked: RingRequest): Promise<void> {
+async function startSupervisor(runFolder: string, request: SupervisorRequest): Promise<void> {
   const files = runFiles(runFolder);
-  await writeFile(files.request, JSON.stringify(asked));
+  await writeFile(files.request, JSON.stringify(request));
   const log = openSync(files.log, 'a');
   const program = join(process.cwd(), 'tools/prove/ring/supervisor.ts');
   const parameters = ['--disable-warning=ExperimentalWarning', program, runFolder];
@@ -100,12 +103,12 @@ async function startSupervisor(runFolder: string, asked: RingRequest): Promise<v
 async function waitUntilReady(runFolder: string, { tells }: { readonly tells: boolean }): Promise<void> {
   const files = runFiles(runFolder);
   const supervisor = supervisorClient(files.socket);
-  const deadline = Date.now() + RING_START_MS_MAX;
-  let told = 0;
+  const deadline = Date.now() + START_TIMEOUT_MS;
+  let printed = 0;
   for (;;) {
     const status = await supervisor.status();
-    for (const line of (tells && status?.progress.slice(told)) || []) process.stderr.write(`cluster: ${line}\n`);
-    told = status?.progress.length ?? told;
+    for (const line of (tells && status?.progress.slice(printed)) || []) process.stderr.write(`cluster: ${line}\n`);
+    printed = status?.progress.length ?? printed;
     if (status?.phase === 'ready') return;
     if (status?.phase === 'failed' || Date.now() > deadline) {
       const log = await readFile(files.log, 'utf8').catch(() => '');

@@ -7,14 +7,14 @@ import { dataCentresClause } from '../../../app/operator/cluster/replication.ts'
 import { type Replication, replicationOf, systemReplication } from '../../../app/operator/cluster/ring-plan.ts';
 import { SYSTEM_KEYSPACES } from '../../../app/operator/cluster/steps/system-keyspaces.ts';
 import { decommission } from './management.ts';
-import type { RingDescription } from './plan.ts';
+import type { TestClusterDescription } from './plan.ts';
 import { changeSchema } from './schema.ts';
 
 /**
  * Adds replicas on the witness, which must be up. It needs no existing data, because every quorum of four out of seven
  * overlaps every earlier quorum of four out of six.
  */
-export function addReplicas(description: RingDescription): Promise<void> {
+export function addReplicas(description: TestClusterDescription): Promise<void> {
   return replicate(description, [...description.regions, description.witness]);
 }
 
@@ -22,12 +22,12 @@ export function addReplicas(description: RingDescription): Promise<void> {
  * Decommissions the witness and then removes its replicas, because Cassandra requires `system_auth` in every data
  * center that has a node. The process keeps running.
  */
-export async function removeReplicas(description: RingDescription): Promise<void> {
+export async function removeReplicas(description: TestClusterDescription): Promise<void> {
   for (const node of description.witness.nodes) await decommission(node);
   await replicate(description, description.regions);
 }
 
-function replicate(description: RingDescription, regions: RingDescription['regions']): Promise<void> {
+function replicate(description: TestClusterDescription, regions: TestClusterDescription['regions']): Promise<void> {
   const plan = { name: description.clusterName, dataCentres: regions, nodes: regions.flatMap(({ nodes }) => nodes) };
   const keyspaces: readonly (readonly [string, Replication])[] = [
     ...SYSTEM_KEYSPACES.map((name) => [name, systemReplication(plan)] as const),

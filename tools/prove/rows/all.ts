@@ -3,14 +3,14 @@
  * that add the witness or leave state behind run last.
  */
 
-import type { ProofRow } from '../proof-row.ts';
+import type { Scenario } from '../proof-row.ts';
 import { assignmentsRace } from './assignments-race.ts';
 import { claimsRace } from './claims-race.ts';
 import { clockSkew } from './clock-skew.ts';
 import { commitLost } from './commit-lost.ts';
 import { cut } from './cut.ts';
 import { grow } from './grow.ts';
-import { regionAnew } from './region-anew.ts';
+import { regionRebuild } from './region-anew.ts';
 import { regionLost } from './region-lost.ts';
 import { replace } from './replace.ts';
 import { replicationLag } from './replication-lag.ts';
@@ -22,7 +22,7 @@ import { writesAcknowledged } from './writes-acknowledged.ts';
 import { years } from './years.ts';
 import { zombie } from './zombie.ts';
 
-export const ROWS: readonly ProofRow[] = [
+export const SCENARIOS: readonly Scenario[] = [
   replicationLag,
   signOutNever,
   clockSkew,
@@ -34,7 +34,7 @@ export const ROWS: readonly ProofRow[] = [
   replace,
   restoreNode,
   grow,
-  regionAnew,
+  regionRebuild,
   restore,
   years,
   cut,

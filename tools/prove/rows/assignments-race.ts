@@ -3,85 +3,90 @@
  */
 
 import { createAssignmentCommands } from '../../../app/dbwriter/assignments/assign-user.ts';
-import { eachOf } from '../../../app/platform/each-of.ts';
+import { forEachConcurrent } from '../../../app/platform/each-of.ts';
 import type { AssignmentWriter } from '../../../app/storage/commands/table.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { Store } from '../../../app/storage/open.ts';
 import { hintsDelivered } from '../environment/environment.ts';
-import { none, type ProofContext, type ProofRow, scaled } from '../proof-row.ts';
+import { expectZero, type Scenario, type ScenarioContext, scaled } from '../proof-row.ts';
 import { createRandom } from '../workload/random.ts';
 import { withRetries } from '../workload/with-retries.ts';
 
 const USERS = 20_000;
-const AT_ONCE = 24;
-const AT_ONCE_SMALL = 2;
+const CONCURRENCY = 24;
+const SMALL_SCALE_CONCURRENCY = 2;
 const RACERS_PER_REGION = 2;
 const SERVICE = 'sync-1.5';
 const NODES = 4;
 /** Total capacity relative to demand. It is tight, so that writers also compete for slots. */
-const ROOM = 1.3;
+const CAPACITY_FACTOR = 1.3;
 const REQUESTER = { clientAddress: 'proof' };
 
 /** An assignment returned to a user. All responses for one client state must have the same uid. */
-interface AssignedAnswer {
+interface AssignmentResponse {
   readonly email: string;
   readonly clientState: string;
   readonly uid: number;
   readonly node: string;
 }
 
-export const assignmentsRace: ProofRow = {
+export const assignmentsRace: Scenario = {
   name: 'assignments.race',
   bar: 0,
   run: async (context) => {
     const { environment, scale, seed, runName, progress } = context;
     const users = scaled(USERS, scale, { atLeast: 30 });
     const stores = await Promise.all(environment.regions.map((region) => environment.store(region)));
-    const capacity = Math.ceil((ROOM * 2 * users) / NODES);
+    const capacity = Math.ceil((CAPACITY_FACTOR * 2 * users) / NODES);
     await addNodes(stores[0], { runName, capacity });
     const killing = environment.startKilling(createRandom(seed));
-    const told: AssignedAnswer[] = [];
+    const acknowledged: AssignmentResponse[] = [];
     let unanswered = 0;
     const commands = stores.map((store) => createAssignmentCommands(store));
     const racers = commands.flatMap((one) => Array.from({ length: RACERS_PER_REGION }, () => one));
     const race = async (email: string, generation: number, clientState: string) => {
-      const answers = await Promise.all(racers.map((one) => assign(one, { email, generation, clientState })));
-      for (const answer of answers) {
-        if (answer === undefined) unanswered += 1;
-        else told.push({ email, clientState, ...answer });
+      const responses = await Promise.all(racers.map((one) => assign(one, { email, generation, clientState })));
+      for (const response of responses) {
+        if (response === undefined) unanswered += 1;
+        else acknowledged.push({ email, clientState, ...response });
       }
     };
     const emails = Array.from({ length: users }, (_, number) => `${runName}-${number}@race.example`);
     let done = 0;
-    await eachOf(emails, { atOnce: scale < 1 ? AT_ONCE_SMALL : AT_ONCE }, async (email) => {
+    await forEachConcurrent(emails, { atOnce: scale < 1 ? SMALL_SCALE_CONCURRENCY : CONCURRENCY }, async (email) => {
       await race(email, 1, 'aa');
       // Every second user then changes keys, and all devices send the new ones at once.
       if (done % 2 === 0) await race(email, 2, 'bb');
       done += 1;
       progress(`${done} of ${users} users`);
     }).finally(() => killing.stop());
-    await environment.ring.together();
+    await environment.ring.waitUntilAllUp();
     await hintsDelivered(environment.ring, progress);
     const known = await readAll(stores, emails, progress);
-    const objections = { ...contradictions(told), ...finalViolations(told, known) };
-    const asked = told.length + unanswered;
+    const objections = { ...contradictions(acknowledged), ...finalViolations(acknowledged, known) };
+    const attempts = acknowledged.length + unanswered;
     const total = Object.values(objections).reduce((sum, count) => sum + count, 0);
     return {
-      tried: `${asked} sign-ins of ${users} users from both regions at once, ${killing.kills()} nodes killed`,
+      tried: `${attempts} sign-ins of ${users} users from both regions at once, ${killing.kills()} nodes killed`,
       findings: [
-        { kind: 'safety', what: 'sign-ins that succeeded', found: String(told.length), holds: told.length > 0 },
+        {
+          kind: 'safety',
+          what: 'sign-ins that succeeded',
+          found: String(acknowledged.length),
+          holds: acknowledged.length > 0,
+        },
         {
           kind: 'performance',
           what: 'sign-ins that got a response',
-          found: `${told.length} of ${asked}`,
-          holds: told.length > asked / 2,
+          found: `${acknowledged.length} of ${attempts}`,
+          holds: acknowledged.length > attempts / 2,
         },
-        ...Object.entries(objections).map(([what, count]) => none(what, count)),
-        none('storage nodes over capacity', overfull(known, capacity)),
+        ...Object.entries(objections).map(([what, count]) => expectZero(what, count)),
+        expectZero('storage nodes over capacity', overfull(known, capacity)),
       ],
       value: total,
       unit: 'objections',
-      limit: asked,
+      limit: attempts,
       details: { users, unanswered, objections },
     };
   },
@@ -102,7 +107,7 @@ async function addNodes(
 async function assign(
   writer: AssignmentWriter,
   { email, generation, clientState }: { email: string; generation: number; clientState: string },
-): Promise<Pick<AssignedAnswer, 'uid' | 'node'> | undefined> {
+): Promise<Pick<AssignmentResponse, 'uid' | 'node'> | undefined> {
   try {
     const assigned = await writer.settleUser({
       service: SERVICE,
@@ -120,9 +125,9 @@ async function assign(
   }
 }
 
-async function readAll(stores: readonly Store[], emails: readonly string[], progress: ProofContext['progress']) {
-  const known = new Map<string, readonly (Omit<AssignedAnswer, 'email'> | undefined)[]>();
-  await eachOf(emails, { atOnce: AT_ONCE }, async (email) => {
+async function readAll(stores: readonly Store[], emails: readonly string[], progress: ScenarioContext['progress']) {
+  const known = new Map<string, readonly (Omit<AssignmentResponse, 'email'> | undefined)[]>();
+  await forEachConcurrent(emails, { atOnce: CONCURRENCY }, async (email) => {
     const user = { service: SERVICE, email };
     known.set(
       email,
@@ -136,10 +141,10 @@ async function readAll(stores: readonly Store[], emails: readonly string[], prog
 }
 
 /** Counts responses that contradict each other. */
-function contradictions(answers: readonly AssignedAnswer[]): Readonly<Record<string, number>> {
-  const byState = Map.groupBy(answers, ({ email, clientState }) => `${email} ${clientState}`);
-  const byUid = Map.groupBy(answers, ({ uid }) => uid);
-  const isMany = (all: readonly AssignedAnswer[], of: (one: AssignedAnswer) => unknown) =>
+function contradictions(responses: readonly AssignmentResponse[]): Readonly<Record<string, number>> {
+  const byState = Map.groupBy(responses, ({ email, clientState }) => `${email} ${clientState}`);
+  const byUid = Map.groupBy(responses, ({ uid }) => uid);
+  const isMany = (all: readonly AssignmentResponse[], of: (one: AssignmentResponse) => unknown) =>
     new Set(all.map(of)).size > 1;
   return {
     'users with two live assignments': [...byState.values()].filter((all) => isMany(all, ({ uid }) => uid)).length,
@@ -149,10 +154,10 @@ function contradictions(answers: readonly AssignedAnswer[]): Readonly<Record<str
 
 /** Counts responses that contradict the final state. */
 function finalViolations(
-  answers: readonly AssignedAnswer[],
+  responses: readonly AssignmentResponse[],
   known: Awaited<ReturnType<typeof readAll>>,
 ): Readonly<Record<string, number>> {
-  const isLost = ([email, all]: [string, readonly AssignedAnswer[]]) => {
+  const isLost = ([email, all]: [string, readonly AssignmentResponse[]]) => {
     const [last] = [...all].sort((one, other) => (one.clientState < other.clientState ? 1 : -1));
     const inRegions = known.get(email) ?? [];
     // A key change whose response was lost may have superseded the last acknowledged assignment.
@@ -162,7 +167,7 @@ function finalViolations(
   };
   const differs = [...known.values()].filter((users) => new Set(users.map((user) => user?.uid)).size > 1);
   return {
-    'assignments that were told and lost': [...Map.groupBy(answers, ({ email }) => email)].filter(isLost).length,
+    'assignments that were told and lost': [...Map.groupBy(responses, ({ email }) => email)].filter(isLost).length,
     'users whom the regions know with different numbers': differs.length,
   };
 }

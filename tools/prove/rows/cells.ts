@@ -1,15 +1,15 @@
 /** Tests cells of the failure matrix, by running every operation in one region during one failure case. */
 
-import { eachOf } from '../../../app/platform/each-of.ts';
-import { CASES, type Case, type CellEnding, endingOf, OPERATIONS, type OperationName } from '../cases.ts';
-import { type Finding, none, type ProofContext } from '../proof-row.ts';
-import { answerTo, beginPasswordChange, clientIn, type Ending } from '../services/client.ts';
-import { type Material, makeMaterial } from '../services/material.ts';
+import { forEachConcurrent } from '../../../app/platform/each-of.ts';
+import { CASES, type Case, type CellResult, expectedResult, OPERATIONS, type OperationName } from '../cases.ts';
+import { expectZero, type Finding, type ScenarioContext } from '../proof-row.ts';
+import { beginPasswordChange, clientIn, observeRequest, type RequestOutcome } from '../services/client.ts';
+import { createMatrixFixtures, type MatrixFixtures } from '../services/material.ts';
 import { ERRNOS, OPERATION_REQUESTS, REPEATED_ERRNOS } from '../services/operation-requests.ts';
-import { machineClock } from '../workload/testbed.ts';
+import { realClock } from '../workload/testbed.ts';
 import { percentilesOf, percentilesText } from './percentiles.ts';
 
-const OPERATIONS_AT_ONCE = 4;
+const CONCURRENCY = 4;
 /**
  * A loaded host may return 503 for an operation that should succeed, so it is retried. Operations that must fail are
  * not.
@@ -20,19 +20,19 @@ const PROMPT_TRIES_MAX = 4;
 /** The pause before each try beyond that threshold. */
 const BACKOFF_MS = 1000;
 /** Threshold for the median latency of a 503. */
-const PROMPT_MS_MAX = 2500;
+const MEDIAN_LIMIT_MS = 2500;
 /**
  * Threshold for the slowest 503, below browser and load balancer timeouts. Some cells take three requests to reach
  * their 503.
  */
-const PATIENT_MS_MAX = 10_000;
+const SLOWEST_LIMIT_MS = 10_000;
 
 export interface Cell {
   readonly case: string;
   readonly region: string;
   readonly operation: OperationName;
-  readonly wanted: CellEnding;
-  readonly got: Ending | `refused with errno ${number}`;
+  readonly wanted: CellResult;
+  readonly got: RequestOutcome | `refused with errno ${number}`;
   readonly ms: number;
   /** It needed too many tries, or one of them got no response. */
   readonly isSlow: boolean;
@@ -48,12 +48,12 @@ function caseNamed(name: string): Case {
 export interface PreparedCase {
   readonly name: string;
   readonly region: string;
-  readonly material: Material;
+  readonly material: MatrixFixtures;
 }
 
 /** Creates the fixtures for each case through its region's services. Call it while the cluster is healthy. */
 export async function prepareCases(
-  { environment, runName, progress }: ProofContext,
+  { environment, runName, progress }: ScenarioContext,
   places: readonly { readonly name: string; readonly region: string }[],
 ): Promise<readonly PreparedCase[]> {
   const services = await environment.services();
@@ -61,14 +61,14 @@ export async function prepareCases(
   for (const { name, region } of places) {
     progress(`accounts and tokens for "${name}" in ${region}`);
     const key = `${runName}-${region}-${name.replace(/\W+/g, '-')}`;
-    prepared.push({ name, region, material: await makeMaterial(services, clientIn(services, region), key) });
+    prepared.push({ name, region, material: await createMatrixFixtures(services, clientIn(services, region), key) });
   }
   return prepared;
 }
 
 /** Tests a case in every region for which it was prepared. */
 export async function tryCases(
-  context: ProofContext,
+  context: ScenarioContext,
   prepared: readonly PreparedCase[],
   name: string,
 ): Promise<readonly Cell[]> {
@@ -78,11 +78,11 @@ export async function tryCases(
 }
 
 async function tryCase(
-  { environment, progress }: ProofContext,
+  { environment, progress }: ScenarioContext,
   { region, name, material }: PreparedCase,
 ): Promise<readonly Cell[]> {
   const services = await environment.services();
-  const parts = {
+  const deps = {
     client: clientIn(services, region),
     material,
     store: await environment.store(region),
@@ -90,21 +90,21 @@ async function tryCase(
     beginChange: (account: { email: string; password: string }) => beginPasswordChange(services, region, account),
   };
   const cells: Cell[] = [];
-  await eachOf(OPERATIONS, { atOnce: OPERATIONS_AT_ONCE }, async (operation) => {
+  await forEachConcurrent(OPERATIONS, { atOnce: CONCURRENCY }, async (operation) => {
     progress(`${name} in ${region}: ${operation.name}`);
-    const wanted = endingOf(operation, caseNamed(name));
-    const ask = () => answerTo(() => OPERATION_REQUESTS[operation.name](parts));
-    let answered = await ask();
+    const wanted = expectedResult(operation, caseNamed(name));
+    const send = () => observeRequest(() => OPERATION_REQUESTS[operation.name](deps));
+    let result = await send();
     let tries = 1;
-    let isSlow = answered.ending === 'unreachable';
-    for (; tries < TRIES_MAX && isFailure(answered.ending) && wanted !== 'unavailable'; tries += 1) {
-      if (tries >= PROMPT_TRIES_MAX) await machineClock.pause(BACKOFF_MS);
-      answered = await ask();
-      isSlow ||= tries >= PROMPT_TRIES_MAX || answered.ending === 'unreachable';
+    let isSlow = result.ending === 'unreachable';
+    for (; tries < TRIES_MAX && isFailure(result.ending) && wanted !== 'unavailable'; tries += 1) {
+      if (tries >= PROMPT_TRIES_MAX) await realClock.pause(BACKOFF_MS);
+      result = await send();
+      isSlow ||= tries >= PROMPT_TRIES_MAX || result.ending === 'unreachable';
     }
-    const { errno, ms } = answered;
+    const { errno, ms } = result;
     const tookEffectBefore = tries > 1 && errno !== undefined && errno === REPEATED_ERRNOS[operation.name];
-    const ending = tookEffectBefore ? 'served' : answered.ending;
+    const ending = tookEffectBefore ? 'served' : result.ending;
     const isExpected = ending !== 'refused' || errno === ERRNOS[operation.name];
     const got = isExpected ? ending : (`refused with errno ${errno ?? 0}` as const);
     cells.push({ case: name, region, operation: operation.name, wanted, got, ms: Math.round(ms), isSlow });
@@ -132,7 +132,7 @@ export function cellFindings(cells: readonly Cell[]): readonly Finding[] {
       };
     }),
     {
-      ...none(
+      ...expectZero(
         `cells that timed out or needed more than ${PROMPT_TRIES_MAX} tries`,
         cells.filter(({ isSlow }) => isSlow).length,
       ),
@@ -142,7 +142,7 @@ export function cellFindings(cells: readonly Cell[]): readonly Finding[] {
       kind: 'performance',
       what: 'latency of 503 responses',
       found: percentilesText(waited),
-      holds: waited.p50 <= PROMPT_MS_MAX && waited.max <= PATIENT_MS_MAX,
+      holds: waited.p50 <= MEDIAN_LIMIT_MS && waited.max <= SLOWEST_LIMIT_MS,
     },
   ];
 }

@@ -5,36 +5,36 @@
 
 import { SESSION_IDLE_MS } from '../environment/environment.ts';
 import type { Operator } from '../environment/operator.ts';
-import { type ProofContext, type ProofRow, scaled } from '../proof-row.ts';
+import { type Scenario, type ScenarioContext, scaled } from '../proof-row.ts';
 import { raceForClaims } from '../workload/claims.ts';
 import { withRetries } from '../workload/with-retries.ts';
-import { answered, countsOf, findingsOf, runWhileKilling } from './history-row.ts';
+import { countsOf, findingsOf, progressFindings, runWhileKilling } from './history-row.ts';
 
 const CREATES = 100_000;
-const AT_ONCE = 32;
-const AT_ONCE_SMALL = 1;
+const CONCURRENCY = 32;
+const SMALL_SCALE_CONCURRENCY = 1;
 const MINUTES_MAX = 120;
 /** Rows that one call of the janitor may write. */
 const JANITOR_ROWS = 200;
 const COUNTED_SLICES = 64n;
 
-export const claimsRace: ProofRow = {
+export const claimsRace: Scenario = {
   name: 'claims.race',
   bar: 0,
   run: async (context) => {
     const { scale, runName, progress } = context;
     const wanted = scaled(CREATES, scale, { atLeast: 200 });
-    const over = performance.now() + MINUTES_MAX * 60_000;
+    const deadline = performance.now() + MINUTES_MAX * 60_000;
     let [emails, creates] = [0, 0];
     const recorded = await runWhileKilling(
       context,
       async (testbed, killed) => {
         const races = await raceForClaims(testbed, {
-          atOnce: scale < 1 ? AT_ONCE_SMALL : AT_ONCE,
+          atOnce: scale < 1 ? SMALL_SCALE_CONCURRENCY : CONCURRENCY,
           name: runName,
-          goesOn: (asked) => {
-            progress(`${asked} of ${wanted} creates`);
-            return (asked < wanted || !killed()) && performance.now() < over;
+          goesOn: (attempted) => {
+            progress(`${attempted} of ${wanted} creates`);
+            return (attempted < wanted || !killed()) && performance.now() < deadline;
           },
         });
         ({ emails, creates } = races);
@@ -54,7 +54,7 @@ export const claimsRace: ProofRow = {
       tried: `${creates} concurrent creates of ${emails} emails from both regions, ${kills} nodes killed`,
       findings: [
         { kind: 'performance', what: 'creates attempted', found: `${creates} of ${wanted}`, holds: creates >= wanted },
-        ...answered(history.operations),
+        ...progressFindings(history.operations),
         ...findings,
       ],
       value: objections.length,
@@ -68,7 +68,7 @@ export const claimsRace: ProofRow = {
 /**
  * Runs the janitor over all accounts. Two extra calls cover the short pages caused by its random start and wraparound.
  */
-async function runJanitor({ environment, progress }: ProofContext): Promise<void> {
+async function runJanitor({ environment, progress }: ScenarioContext): Promise<void> {
   const [region] = environment.regions;
   const store = await environment.store(region);
   const calls = Math.ceil((await countClaims(environment.operatorIn(region))) / JANITOR_ROWS) + 2;

@@ -1,9 +1,9 @@
 /** Scenario `clock.skew`: a later change must win over an earlier one whose writer's clock was ten minutes ahead. */
 
-import { eachOf } from '../../../app/platform/each-of.ts';
+import { forEachConcurrent } from '../../../app/platform/each-of.ts';
 import type { AccountStore } from '../../../app/storage/ports.ts';
 import type { DeviceRecord, SealedAccountRecord, SessionRecord } from '../../../app/storage/records.ts';
-import { none, type ProofRow, scaled } from '../proof-row.ts';
+import { expectZero, type Scenario, scaled } from '../proof-row.ts';
 import { newPassword } from '../workload/passwords.ts';
 import { createRandom, type Random } from '../workload/random.ts';
 import { createRecorder } from '../workload/recorder.ts';
@@ -13,21 +13,21 @@ import {
   isTokenUsable,
   newSession,
   newToken,
-  type Person,
+  type SimulatedUser,
   setPassword,
 } from '../workload/steps.ts';
-import { type Clock, machineClock } from '../workload/testbed.ts';
+import { type Clock, realClock } from '../workload/testbed.ts';
 
 const AHEAD_MS = 600_000;
 const ROUNDS = 100;
-const AT_ONCE = 4;
+const CONCURRENCY = 4;
 /** Time allowed for replication. A write in the other region before that would be concurrent instead of later. */
 const REPLICATED_MS = 1000;
 
 /** The skewed writer and the later writer, in the same region or in different ones. */
 interface Writers {
-  readonly ahead: Person & { readonly store: AccountStore };
-  readonly later: Person & { readonly store: AccountStore };
+  readonly ahead: SimulatedUser & { readonly store: AccountStore };
+  readonly later: SimulatedUser & { readonly store: AccountStore };
   readonly account: SealedAccountRecord;
   readonly random: Random;
 }
@@ -37,7 +37,7 @@ type Change = (writers: Writers) => Promise<boolean>;
 
 const CHANGES: Readonly<Record<string, Change>> = {
   'a session that was ended later': async ({ ahead, later, account, random }) => {
-    const session = await bornSession(ahead, account);
+    const session = await createSession(ahead, account);
     await ahead.store.touchSession(session.storedId, { lastAccessAt: ahead.testbed.clock.time(), userAgent: 'ahead' });
     await replicated();
     await later.store.killSession(session.storedId, { deadAt: Date.now() });
@@ -48,7 +48,7 @@ const CHANGES: Readonly<Record<string, Change>> = {
     return !(await isSessionUsable(later, session.storedId));
   },
   'a device that was renamed later': async ({ ahead, later, account, random }) => {
-    const device = await bornDevice(ahead, account, random);
+    const device = await createDevice(ahead, account, random);
     await ahead.store.updateDevice({ ...keyOf(device), name: 'ahead' });
     await replicated();
     await later.store.updateDevice({ ...keyOf(device), name: 'later' });
@@ -56,7 +56,7 @@ const CHANGES: Readonly<Record<string, Change>> = {
     return found?.device.name === 'later';
   },
   'a device that was destroyed later': async ({ ahead, later, account, random }) => {
-    const device = await bornDevice(ahead, account, random);
+    const device = await createDevice(ahead, account, random);
     await ahead.store.updateDevice({ ...keyOf(device), name: 'ahead' });
     await replicated();
     await later.store.killDevice(device, { deadAt: Date.now() });
@@ -107,7 +107,7 @@ const CHANGES: Readonly<Record<string, Change>> = {
   },
 };
 
-export const clockSkew: ProofRow = {
+export const clockSkew: Scenario = {
   name: 'clock.skew',
   bar: 0,
   run: async ({ environment, scale, seed, runName, progress }) => {
@@ -118,14 +118,14 @@ export const clockSkew: ProofRow = {
       Object.entries(CHANGES).map(([what, change]) => ({ what, change, round })),
     );
     let begun = 0;
-    await eachOf(changes, { atOnce: AT_ONCE }, async ({ what, change, round }) => {
+    await forEachConcurrent(changes, { atOnce: CONCURRENCY }, async ({ what, change, round }) => {
       const email = `${runName}-${begun}@example.org`;
       begun += 1;
       progress(`${begun} of ${changes.length} changes`);
       const aheadRegion = random.pick(environment.regions);
-      const person = async (region: string, aheadMs: number) => {
+      const createWriter = async (region: string, aheadMs: number) => {
         const store = await environment.store(region, { aheadMs });
-        const clock: Clock = { ...machineClock, time: () => Date.now() + aheadMs };
+        const clock: Clock = { ...realClock, time: () => Date.now() + aheadMs };
         const recorder = createRecorder(clock, 'skew');
         return {
           store,
@@ -135,15 +135,15 @@ export const clockSkew: ProofRow = {
           requester: { clientAddress: email },
         };
       };
-      const ahead = await person(aheadRegion, AHEAD_MS);
-      const later = await person(round % 2 === 0 ? aheadRegion : random.pick(environment.regions), 0);
+      const ahead = await createWriter(aheadRegion, AHEAD_MS);
+      const later = await createWriter(round % 2 === 0 ? aheadRegion : random.pick(environment.regions), 0);
       const { account } = await createAccount(ahead, { email, replacesUid: undefined });
       if (!(await change({ ahead, later, account, random }))) lost.set(what, (lost.get(what) ?? 0) + 1);
     });
     const total = [...lost.values()].reduce((sum, count) => sum + count, 0);
     return {
       tried: `${changes.length} changes after those of a writer whose clock is ${AHEAD_MS / 60_000} minutes ahead, half of them in the same region`,
-      findings: [...lost].map(([what, count]) => none(`${what}: lost`, count)),
+      findings: [...lost].map(([what, count]) => expectZero(`${what}: lost`, count)),
       value: total,
       unit: 'later changes lost',
       limit: changes.length,
@@ -153,21 +153,24 @@ export const clockSkew: ProofRow = {
 };
 
 function replicated(): Promise<void> {
-  return machineClock.pause(REPLICATED_MS);
+  return realClock.pause(REPLICATED_MS);
 }
 
-async function bornSession({ store, testbed }: Writers['ahead'], account: SealedAccountRecord): Promise<SessionRecord> {
+async function createSession(
+  { store, testbed }: Writers['ahead'],
+  account: SealedAccountRecord,
+): Promise<SessionRecord> {
   const session = newSession(account, testbed);
   await store.createSession(session, { normalizedEmail: account.normalizedEmail, events: [] });
   return session;
 }
 
-async function bornDevice(
+async function createDevice(
   ahead: Writers['ahead'],
   account: SealedAccountRecord,
   random: Random,
 ): Promise<DeviceRecord> {
-  const { storedId } = await bornSession(ahead, account);
+  const { storedId } = await createSession(ahead, account);
   const device: DeviceRecord = {
     uid: account.uid,
     id: random.hex(16),

@@ -3,29 +3,29 @@
  * and the daily Paxos repair must replicate it.
  */
 
-import { eachOf } from '../../../app/platform/each-of.ts';
+import { forEachConcurrent } from '../../../app/platform/each-of.ts';
 import type { Outcome } from '../history/history.ts';
-import { brokenOf, type ProofContext, type ProofRow, scaled } from '../proof-row.ts';
-import { dailyRepairBy } from '../ring/daily-repair.ts';
-import { accountsOn, forgetHints, keepHints, setOwnPaxosRepairs } from '../ring/management.ts';
-import type { RingNode } from '../ring/plan.ts';
+import { resultFromFindings, type Scenario, type ScenarioContext, scaled } from '../proof-row.ts';
+import { runDailyPaxosRepair } from '../ring/daily-repair.ts';
+import { accountsOn, disableHints, enableHints, setPaxosAutoRepair } from '../ring/management.ts';
+import type { TestNode } from '../ring/plan.ts';
 import { createRandom } from '../workload/random.ts';
 import { createRecorder } from '../workload/recorder.ts';
 import { createAccount } from '../workload/steps.ts';
-import { machineClock } from '../workload/testbed.ts';
+import { realClock } from '../workload/testbed.ts';
 import { withRetries } from '../workload/with-retries.ts';
 
 /** Target number of claims with a lost commit. */
 const WANTED = 20;
 const CUTS_MAX = 30;
 /** Enough concurrent sign-ups that a partition catches some between accept and commit. */
-const AT_ONCE = 48;
+const CONCURRENCY = 48;
 const BEFORE_CUT_MS = 1000;
 /** Longer than the internode message timeout, so that messages which TCP retransmits after the heal are dropped. */
 const CUT_MS = 4000;
 /** Time for TCP to retransmit. */
 const HEALED_MS = 5000;
-const CLAIMED_AGAIN_AT_ONCE = 4;
+const RECLAIM_CONCURRENCY = 4;
 const TRIES_MAX = 20;
 
 interface Claim {
@@ -35,7 +35,7 @@ interface Claim {
 
 type SignUp = (region: string, email: string) => Promise<Claim & { readonly outcome: Outcome }>;
 
-export const commitLost: ProofRow = {
+export const commitLost: Scenario = {
   name: 'commit.lost',
   bar: 0,
   isLong: true,
@@ -44,27 +44,27 @@ export const commitLost: ProofRow = {
     const { ring, regions } = environment;
     const signUp = await signUpOf(context);
     const wanted = scaled(WANTED, scale, { atLeast: 4 });
-    const half: Claim[] = [];
+    const uncommitted: Claim[] = [];
     let cuts = 0;
     try {
       // Disable hints and automatic Paxos repair. They would deliver the commits first, but neither covers every
       // outage.
-      for (const node of ring.nodes) await Promise.all([forgetHints(node), setOwnPaxosRepairs(node, false)]);
+      for (const node of ring.nodes) await Promise.all([disableHints(node), setPaxosAutoRepair(node, false)]);
       const ofOneRegion = (claims: readonly Claim[]) =>
         heldByFewer(claims, { than: 1, of: ring.nodes.filter(({ dataCentre }) => dataCentre === regions[1]) });
-      for (; half.length < wanted && cuts < CUTS_MAX; cuts += 1) {
-        half.push(...(await ofOneRegion(await signUpsIntoCut(context, { signUp, cut: cuts }))));
-        progress(`${half.length} of ${wanted} claims have lost their commit`);
+      for (; uncommitted.length < wanted && cuts < CUTS_MAX; cuts += 1) {
+        uncommitted.push(...(await ofOneRegion(await signUpDuringPartition(context, { signUp, cut: cuts }))));
+        progress(`${uncommitted.length} of ${wanted} claims have lost their commit`);
       }
       // A second LWT on a row completes the first, so the two checks use separate halves of the claims.
-      const claimedAgain = await ofOneRegion(half.filter((_, at) => at % 2 === 0));
-      const givenTwice = await countGivenAgain(claimedAgain, { signUp, environment });
-      const before = await ofOneRegion(half.filter((_, at) => at % 2 === 1));
-      for (const node of ring.nodes) await dailyRepairBy(node);
+      const claimedAgain = await ofOneRegion(uncommitted.filter((_, at) => at % 2 === 0));
+      const givenTwice = await countDuplicateClaims(claimedAgain, { signUp, environment });
+      const before = await ofOneRegion(uncommitted.filter((_, at) => at % 2 === 1));
+      for (const node of ring.nodes) await runDailyPaxosRepair(node);
       const after = await heldByFewer(before, { than: ring.nodes.length / 2 + 1, of: ring.nodes });
       return {
-        tried: `${cuts} partitions during sign-ups in ${regions[0]}, without hints: ${half.length} acknowledged accounts were in no SSTable of ${regions[1]}`,
-        ...brokenOf([
+        tried: `${cuts} partitions during sign-ups in ${regions[0]}, without hints: ${uncommitted.length} acknowledged accounts were in no SSTable of ${regions[1]}`,
+        ...resultFromFindings([
           {
             kind: 'safety',
             what: `emails claimed again in ${regions[1]}, and first accounts lost as a result`,
@@ -81,32 +81,32 @@ export const commitLost: ProofRow = {
         details: { cuts, left: after },
       };
     } finally {
-      await Promise.all(ring.nodes.flatMap((node) => [keepHints(node), setOwnPaxosRepairs(node, true)]));
+      await Promise.all(ring.nodes.flatMap((node) => [enableHints(node), setPaxosAutoRepair(node, true)]));
     }
   },
 };
 
-async function signUpOf({ environment, seed, runName }: ProofContext): Promise<SignUp> {
+async function signUpOf({ environment, seed, runName }: ScenarioContext): Promise<SignUp> {
   const testbed = await environment.testbed(createRandom(seed));
   const recorder = createRecorder(testbed.clock, runName);
   return async (name, email) => {
     const region = { name, store: await environment.store(name) };
-    const person = { region, recorder, testbed, requester: { clientAddress: email } };
-    const { account, outcome } = await createAccount(person, { email, replacesUid: undefined });
+    const user = { region, recorder, testbed, requester: { clientAddress: email } };
+    const { account, outcome } = await createAccount(user, { email, replacesUid: undefined });
     return { email, uid: account.uid, outcome };
   };
 }
 
 /** @returns the claims acknowledged around the start of the partition. */
-async function signUpsIntoCut(
-  { environment: { ring, regions }, runName }: ProofContext,
+async function signUpDuringPartition(
+  { environment: { ring, regions }, runName }: ScenarioContext,
   { signUp, cut }: { readonly signUp: SignUp; readonly cut: number },
 ): Promise<readonly Claim[]> {
-  let goesOn = true;
+  let isRunning = true;
   const clients = Promise.all(
-    Array.from({ length: AT_ONCE }, async (_, client) => {
+    Array.from({ length: CONCURRENCY }, async (_, client) => {
       let last: readonly Claim[] = [];
-      for (let number = 0; goesOn; number += 1) {
+      for (let number = 0; isRunning; number += 1) {
         const { outcome, ...claim } = await signUp(regions[0], `${runName}-${cut}-${client}-${number}@example.org`);
         if (outcome === 'ok') last = [claim];
       }
@@ -115,21 +115,21 @@ async function signUpsIntoCut(
   );
   // Defer client errors until the partition has healed.
   const ended = clients.catch(() => undefined);
-  await machineClock.pause(BEFORE_CUT_MS);
+  await realClock.pause(BEFORE_CUT_MS);
   await ring.cut(...regions).finally(() => {
-    goesOn = false;
+    isRunning = false;
   });
-  await Promise.all([ended, machineClock.pause(CUT_MS)]);
+  await Promise.all([ended, realClock.pause(CUT_MS)]);
   await ring.heal(...regions);
-  await machineClock.pause(HEALED_MS);
-  await ring.together();
+  await realClock.pause(HEALED_MS);
+  await ring.waitUntilAllUp();
   return (await clients).flat();
 }
 
 /** Inspects SSTables directly, because a CQL read would trigger read repair. */
 async function heldByFewer(
   claims: readonly Claim[],
-  { than, of }: { readonly than: number; readonly of: readonly RingNode[] },
+  { than, of }: { readonly than: number; readonly of: readonly TestNode[] },
 ): Promise<readonly Claim[]> {
   const emails = claims.map(({ email }) => email);
   const held = await Promise.all(of.map((node) => accountsOn(node, emails)));
@@ -137,14 +137,14 @@ async function heldByFewer(
 }
 
 /** Claims each email again in the second region. @returns how many were not rejected, or now have another account. */
-async function countGivenAgain(
+async function countDuplicateClaims(
   claims: readonly Claim[],
-  { signUp, environment }: { readonly signUp: SignUp } & Pick<ProofContext, 'environment'>,
+  { signUp, environment }: { readonly signUp: SignUp } & Pick<ScenarioContext, 'environment'>,
 ): Promise<number> {
   const [, region] = environment.regions;
   const store = await environment.store(region);
   let given = 0;
-  await eachOf(claims, { atOnce: CLAIMED_AGAIN_AT_ONCE }, async ({ email, uid }) => {
+  await forEachConcurrent(claims, { atOnce: RECLAIM_CONCURRENCY }, async ({ email, uid }) => {
     let outcome: Outcome = 'unknown';
     for (let tries = 0; tries < TRIES_MAX && outcome !== 'ok' && outcome !== 'refused'; tries += 1)
       ({ outcome } = await signUp(region, email));

@@ -1,18 +1,18 @@
 /** Measures how long after a partition each region takes to receive the other's writes. */
 
-import { eachOf } from '../../../app/platform/each-of.ts';
+import { forEachConcurrent } from '../../../app/platform/each-of.ts';
 import type { Operator } from '../environment/operator.ts';
-import { type Finding, none, type ProofContext } from '../proof-row.ts';
+import { expectZero, type Finding, type ScenarioContext } from '../proof-row.ts';
 import { type Load, storedIdOf } from '../services/load.ts';
 import { newEmail } from '../services/operation-requests.ts';
-import { machineClock } from '../workload/testbed.ts';
+import { realClock } from '../workload/testbed.ts';
 import type { Cell, PreparedCase } from './cells.ts';
 
-const READS_AT_ONCE = 32;
+const READ_CONCURRENCY = 32;
 const BETWEEN_ROUNDS_MS = 250;
-export const CONVERGED_MS_MAX = 120_000;
+export const CONVERGENCE_TIMEOUT_MS = 120_000;
 
-interface Passed {
+interface PartitionActivity {
   readonly load: Load;
   readonly cells: readonly Cell[];
   readonly prepared: readonly PreparedCase[];
@@ -33,7 +33,7 @@ const FIND_TOKEN = 'SELECT dead_at FROM picl.one_time_tokens WHERE stored_id = ?
 const FIND_CLAIM = 'SELECT uid FROM picl_claims.accounts WHERE normalized_email = ?';
 
 /** Lists the writes that a region acknowledged during the partition, from the background load and the matrix cells. */
-function storedIn(region: string, { load, cells, prepared, within }: Passed): readonly Stored[] {
+function storedIn(region: string, { load, cells, prepared, within }: PartitionActivity): readonly Stored[] {
   const served = (operation: Cell['operation']) =>
     prepared.filter((one) =>
       cells.some(
@@ -64,20 +64,26 @@ function storedIn(region: string, { load, cells, prepared, within }: Passed): re
 
 /** Waits until each region has the other's writes. @returns the seconds that the slower direction took. */
 export async function converged(
-  { environment, progress }: ProofContext,
-  passed: Passed,
+  { environment, progress }: ScenarioContext,
+  activity: PartitionActivity,
 ): Promise<{ seconds: number; findings: readonly Finding[] }> {
   progress('waiting for the regions to converge');
-  const ways = await Promise.all(
+  const directions = await Promise.all(
     environment.regions.map(async (from, index) => {
       const to = environment.regions[1 - index] ?? '';
-      const stored = storedIn(from, passed);
-      const { ms, missing } = await untilStored(environment.operatorIn(to), stored, { msMax: CONVERGED_MS_MAX });
+      const stored = storedIn(from, activity);
+      const { ms, missing } = await untilStored(environment.operatorIn(to), stored, { msMax: CONVERGENCE_TIMEOUT_MS });
       const found = `${missing} missing of ${stored.length} rows, after ${Math.round(ms)} ms`;
-      return { ms, finding: { ...none(`writes made in ${from} during the outage reached ${to}`, missing), found } };
+      return {
+        ms,
+        finding: { ...expectZero(`writes made in ${from} during the outage reached ${to}`, missing), found },
+      };
     }),
   );
-  return { seconds: Math.max(...ways.map(({ ms }) => ms)) / 1000, findings: ways.map(({ finding }) => finding) };
+  return {
+    seconds: Math.max(...directions.map(({ ms }) => ms)) / 1000,
+    findings: directions.map(({ finding }) => finding),
+  };
 }
 
 /** @returns the elapsed ms, and the number of rows still missing after `msMax`. */
@@ -86,17 +92,17 @@ async function untilStored(
   stored: readonly Stored[],
   { msMax }: { msMax: number },
 ): Promise<{ ms: number; missing: number }> {
-  const startedAt = machineClock.now();
-  const ms = () => machineClock.now() - startedAt;
+  const startedAt = realClock.now();
+  const ms = () => realClock.now() - startedAt;
   let open = stored;
   for (;;) {
     const left: Stored[] = [];
-    await eachOf(open, { atOnce: READS_AT_ONCE }, async (one) => {
+    await forEachConcurrent(open, { atOnce: READ_CONCURRENCY }, async (one) => {
       const [row] = await reader.execute(one.cql, [one.key]);
       if (row === undefined || (one.isDead && Number(row['dead_at'] ?? 0) === 0)) left.push(one);
     });
     if (left.length === 0 || ms() > msMax) return { ms: ms(), missing: left.length };
     open = left;
-    await machineClock.pause(BETWEEN_ROUNDS_MS);
+    await realClock.pause(BETWEEN_ROUNDS_MS);
   }
 }

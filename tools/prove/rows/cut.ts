@@ -3,24 +3,24 @@
  * fence.
  */
 
-import { type Finding, type ProofContext, type ProofRow, scaled } from '../proof-row.ts';
+import { type Finding, type Scenario, type ScenarioContext, scaled } from '../proof-row.ts';
 import { untilUnreachable } from '../ring/management.ts';
-import { answerTo, clientIn } from '../services/client.ts';
-import { type Load, shareOf, startLoad } from '../services/load.ts';
-import { machineClock } from '../workload/testbed.ts';
+import { clientIn, observeRequest } from '../services/client.ts';
+import { type Load, startLoad, summarizeLoad } from '../services/load.ts';
+import { realClock } from '../workload/testbed.ts';
 import { type Cell, cellFindings, prepareCases, tryCases } from './cells.ts';
-import { CONVERGED_MS_MAX, converged } from './convergence.ts';
+import { CONVERGENCE_TIMEOUT_MS, converged } from './convergence.ts';
 import { loadFindings } from './load-findings.ts';
 
 /** Minimum duration of the partition at full scale. */
 const CUT_SECONDS = 180;
-const BEFORE_MS = 5000;
-const PROMPT_MS_MAX = 5000;
+const WARMUP_MS = 5000;
+const RESPONSE_LIMIT_MS = 5000;
 /** Time for the fence to replicate to the fenced region and be read by its services. */
 const FENCE_READ_MS = 5000;
 const WITHOUT_WITNESS = 'cut';
 
-export const cut: ProofRow = {
+export const cut: Scenario = {
   name: 'cut',
   bar: 1,
   barKind: 'performance',
@@ -29,15 +29,15 @@ export const cut: ProofRow = {
     const { regions, witness } = environment;
     const [, other] = regions;
     const load = await startLoad(await environment.services(), { regions, name: runName });
-    await machineClock.pause(scaled(BEFORE_MS, context.scale, { atLeast: 1000 }));
-    const before = shareOf(load, { from: 0, to: machineClock.now() });
+    await realClock.pause(scaled(WARMUP_MS, context.scale, { atLeast: 1000 }));
+    const before = summarizeLoad(load, { from: 0, to: realClock.now() });
 
-    const alone = await cutOnce(context, load, { unfenced: WITHOUT_WITNESS, fenced: 'cut, fenced' });
+    const alone = await runPartition(context, load, { unfenced: WITHOUT_WITNESS, fenced: 'cut, fenced' });
     await environment.fence('unfence');
     await witness.join();
     const prepared = await prepareCases(context, [{ name: 'itself fenced', region: other }]);
-    const witnessed = await cutOnce(context, load, { unfenced: 'cut, witness', fenced: 'cut, witness, fenced' });
-    await machineClock.pause(FENCE_READ_MS);
+    const witnessed = await runPartition(context, load, { unfenced: 'cut, witness', fenced: 'cut, witness, fenced' });
+    await realClock.pause(FENCE_READ_MS);
     const ownFence = await tryCases(context, prepared, 'itself fenced');
     await environment.fence('unfence');
     await load.stop();
@@ -47,13 +47,13 @@ export const cut: ProofRow = {
       findings: [...cellFindings(cells), ...alone.findings, ...witnessed.findings],
       value: Math.max(alone.convergedSeconds, witnessed.convergedSeconds),
       unit: 's to converge after the heal',
-      limit: CONVERGED_MS_MAX / 1000,
+      limit: CONVERGENCE_TIMEOUT_MS / 1000,
       details: { cells, before, alone: alone.seconds, witnessed: witnessed.seconds },
     };
   },
 };
 
-interface CutOnce {
+interface PartitionResult {
   readonly cells: readonly Cell[];
   readonly findings: readonly Finding[];
   /** Duration of the partition. */
@@ -62,11 +62,11 @@ interface CutOnce {
 }
 
 /** Partitions the regions and tests both, then fences the second and tests the first, then heals the partition. */
-async function cutOnce(
-  context: ProofContext,
+async function runPartition(
+  context: ScenarioContext,
   load: Load,
   { unfenced, fenced }: { readonly unfenced: string; readonly fenced: string },
-): Promise<CutOnce> {
+): Promise<PartitionResult> {
   const { environment, scale } = context;
   const { ring, regions } = environment;
   const [one, other] = regions;
@@ -74,23 +74,23 @@ async function cutOnce(
     ...regions.map((region) => ({ name: unfenced, region })),
     { name: fenced, region: one },
   ]);
-  const from = machineClock.now();
+  const from = realClock.now();
   await ring.cut(one, other);
-  const hesitating = await hesitation(context, unfenced);
-  if (unfenced === WITHOUT_WITNESS) await noticed(context);
+  const earlyFindings = await checkEarlyLatency(context, unfenced);
+  if (unfenced === WITHOUT_WITNESS) await waitForDetection(context);
   const cells = [...(await tryCases(context, prepared, unfenced))];
   await environment.fence('fence');
   cells.push(...(await tryCases(context, prepared, fenced)));
   const healAt = from + 1000 * scaled(CUT_SECONDS, scale, { atLeast: 1 });
-  await machineClock.pause(Math.max(0, healAt - machineClock.now()));
-  const within = { from, to: machineClock.now() };
+  await realClock.pause(Math.max(0, healAt - realClock.now()));
+  const within = { from, to: realClock.now() };
   await ring.heal(one, other);
   const after = await converged(context, { load, cells, prepared, within });
-  await ring.together();
+  await ring.waitUntilAllUp();
   return {
     cells,
     findings: [
-      ...hesitating,
+      ...earlyFindings,
       ...regions.flatMap((region) => loadFindings(load, within, { region, when: unfenced })),
       ...after.findings,
     ],
@@ -103,25 +103,25 @@ async function cutOnce(
  * Until the failure detector notices the partition, cross-region requests must wait for a timeout. Checks that both
  * regions still respond promptly.
  */
-async function hesitation({ environment, runName }: ProofContext, when: string): Promise<readonly Finding[]> {
+async function checkEarlyLatency({ environment, runName }: ScenarioContext, when: string): Promise<readonly Finding[]> {
   const services = await environment.services();
-  const asked = await Promise.all(
+  const results = await Promise.all(
     environment.regions.map((region) =>
-      answerTo(() =>
+      observeRequest(() =>
         clientIn(services, region).login({ email: `${runName}-hesitant-${region}@example.org`, password: 'none' }),
       ),
     ),
   );
-  return asked.map(({ ending, ms }, index) => ({
+  return results.map(({ ending, ms }, index) => ({
     kind: 'performance',
     what: `${environment.regions[index]} responds promptly to a cross-region request in the first seconds of "${when}"`,
     found: `${ending} in ${Math.round(ms)} ms`,
-    holds: ms <= PROMPT_MS_MAX && ending !== 'unreachable',
+    holds: ms <= RESPONSE_LIMIT_MS && ending !== 'unreachable',
   }));
 }
 
 /** Waits until each node sees the other region as down. With a witness that never happens, because it relays gossip. */
-async function noticed({ environment: { ring, regions }, progress }: ProofContext): Promise<void> {
+async function waitForDetection({ environment: { ring, regions }, progress }: ScenarioContext): Promise<void> {
   progress('waiting for Cassandra to detect the partition');
   const nodesOf = (region: string) => ring.nodes.filter(({ dataCentre }) => dataCentre === region);
   const [one, other] = regions.map(nodesOf);

@@ -3,12 +3,12 @@
  * others while up.
  */
 
-import { operate } from '../environment/commands.ts';
-import type { ProofRow } from '../proof-row.ts';
+import { runOperatorCommand } from '../environment/commands.ts';
+import type { Scenario } from '../proof-row.ts';
 import { untilUnreachable } from '../ring/management.ts';
-import { restingAccounts, underLoad } from './moving-rows.ts';
+import { createUnreadAccounts, underLoad } from './moving-rows.ts';
 
-export const grow: ProofRow = {
+export const grow: Scenario = {
   name: 'grow',
   bar: 0,
   isLong: true,
@@ -16,15 +16,17 @@ export const grow: ProofRow = {
     const { ring, regions } = context.environment;
     const { spares } = ring.description;
     const former = ring.nodes.filter(({ dataCentre }) => dataCentre === regions[0]);
-    const replicasOn = await restingAccounts(context);
+    const replicasOn = await createUnreadAccounts(context);
     return underLoad(context, async () => {
-      const add = (options = {}) => operate(context, 'ring add --yes', { beside: spares, ...options });
+      const add = (options = {}) => runOperatorCommand(context, 'ring add --yes', { beside: spares, ...options });
       const added = (await add({ stopAt: 'it is JOINING' })) + (await add());
       const grown = await replicasOn([...former, ...spares]);
       const left: number[] = [];
       for (const [index, node] of spares.entries()) {
         if (index === 0) await ring.erase(node).then(() => untilUnreachable([node], { by: ring.nodes }));
-        left.push(await operate(context, `ring remove --node ${node.name} --yes`, { beside: spares.slice(index) }));
+        left.push(
+          await runOperatorCommand(context, `ring remove --node ${node.name} --yes`, { beside: spares.slice(index) }),
+        );
         await ring.erase(node);
       }
       return {

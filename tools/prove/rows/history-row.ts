@@ -3,7 +3,7 @@
 import { hintsDelivered } from '../environment/environment.ts';
 import { checkHistory } from '../history/check.ts';
 import type { History, Operation, Rule, Violation } from '../history/history.ts';
-import { type Finding, none, type ProofContext } from '../proof-row.ts';
+import { expectZero, type Finding, type ScenarioContext } from '../proof-row.ts';
 import { readConvergedState } from '../workload/final-state.ts';
 import { createRandom } from '../workload/random.ts';
 import type { Testbed } from '../workload/testbed.ts';
@@ -13,13 +13,13 @@ import type { Testbed } from '../workload/testbed.ts';
  * once, so each gets at least one kill.
  */
 const KILLS_MIN = 1;
-const READS_AT_ONCE = 64;
-const CONVERGED_MS_MAX = 120_000;
+const READ_CONCURRENCY = 64;
+const CONVERGENCE_TIMEOUT_MS = 120_000;
 /** Far above any observed replication lag, because a node that was down receives its writes late. */
 const LAG_MS_MAX = 30_000;
 const VIOLATIONS_SHOWN = 50;
 /** Maximum recent operations reported for a violation's subject. */
-const STORY_MAX = 200;
+const CONTEXT_OPERATIONS_MAX = 200;
 /** Low, because two of six nodes are down most of the time and their in-flight requests fail. */
 const ANSWERED_SHARE_MIN = 0.5;
 
@@ -36,7 +36,7 @@ interface RecordedRun {
  * @param work must continue until its `killed` argument returns true.
  */
 export async function runWhileKilling(
-  { environment, seed, progress }: ProofContext,
+  { environment, seed, progress }: ScenarioContext,
   work: (testbed: Testbed, killed: () => boolean) => Promise<readonly Operation[]>,
   janitor: () => Promise<void> = async () => undefined,
 ): Promise<RecordedRun> {
@@ -46,13 +46,13 @@ export async function runWhileKilling(
     progress('waiting for the last nodes to recover');
     return killing.stop();
   });
-  await environment.ring.together();
+  await environment.ring.waitUntilAllUp();
   await hintsDelivered(environment.ring, progress);
   await janitor();
   const { final, ...converged } = await readConvergedState(testbed, {
     operations,
-    atOnce: READS_AT_ONCE,
-    msMax: CONVERGED_MS_MAX,
+    atOnce: READ_CONCURRENCY,
+    msMax: CONVERGENCE_TIMEOUT_MS,
     onProgress: (read, all) => progress(`${read} of ${all} accounts and tokens read at the end`),
   });
   const history = { operations, final, lagMsMax: LAG_MS_MAX };
@@ -62,33 +62,38 @@ export async function runWhileKilling(
 /** Converts the checker's violations to findings: one per guarantee, and one for all other rules. */
 export function findingsOf(
   history: History,
-  promises: Readonly<Record<string, readonly Rule[]>>,
+  guarantees: Readonly<Record<string, readonly Rule[]>>,
 ): { findings: readonly Finding[]; objections: readonly Violation[]; shown: unknown } {
   const objections = checkHistory(history);
   const byId = new Map(history.operations.map((one) => [one.id, one]));
   const finding = (what: string, isBroken: (rule: Rule) => boolean): Finding => {
     const broken = objections.filter(({ rule }) => isBroken(rule));
     const [first] = broken;
-    const { kind, holds, found } = none(what, broken.length);
-    return { kind, what, holds, found: first === undefined ? found : `${found}, such as: ${inWords(first, byId)}` };
+    const { kind, holds, found } = expectZero(what, broken.length);
+    return {
+      kind,
+      what,
+      holds,
+      found: first === undefined ? found : `${found}, such as: ${formatViolation(first, byId)}`,
+    };
   };
-  const named = Object.values(promises).flat();
+  const named = Object.values(guarantees).flat();
   return {
     findings: [
-      ...Object.entries(promises).map(([what, rules]) => finding(what, (rule) => rules.includes(rule))),
+      ...Object.entries(guarantees).map(([what, rules]) => finding(what, (rule) => rules.includes(rule))),
       finding('other consistency violations', (rule) => !named.includes(rule)),
     ],
     objections,
-    shown: objections.slice(0, VIOLATIONS_SHOWN).map(({ operations, ...objection }) => ({
-      ...objection,
+    shown: objections.slice(0, VIOLATIONS_SHOWN).map(({ operations, ...violation }) => ({
+      ...violation,
       operations: operations.map((id) => byId.get(id) ?? id),
-      story: history.operations.filter((one) => subjectOf(one) === objection.subject).slice(-STORY_MAX),
+      story: history.operations.filter((one) => subjectOf(one) === violation.subject).slice(-CONTEXT_OPERATIONS_MAX),
     })),
   };
 }
 
 /** Formats a violation with the kind, relative time in ms, and outcome of each operation. */
-function inWords({ text, operations }: Violation, byId: ReadonlyMap<string, Operation>): string {
+function formatViolation({ text, operations }: Violation, byId: ReadonlyMap<string, Operation>): string {
   const done = operations.flatMap((id) => byId.get(id) ?? []).sort((one, other) => one.invokedAt - other.invokedAt);
   const since = (at: number) => Math.round(at - (done[0]?.invokedAt ?? 0));
   const lines = done.map(
@@ -106,7 +111,7 @@ function subjectOf(operation: Operation): string {
  * Guards against a vacuous pass: some operation must succeed (safety), and most of each kind must get a response
  * (performance).
  */
-export function answered(operations: readonly Operation[]): readonly Finding[] {
+export function progressFindings(operations: readonly Operation[]): readonly Finding[] {
   const kinds = Map.groupBy(operations, ({ kind }) => kind);
   const shares = [...kinds].map(([kind, all]): Finding => {
     const count = all.filter(({ outcome }) => outcome === 'ok' || outcome === 'refused').length;

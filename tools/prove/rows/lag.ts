@@ -4,7 +4,7 @@ import type { AccountStore } from '../../../app/storage/ports.ts';
 import type { Operator } from '../environment/operator.ts';
 import type { Random } from '../workload/random.ts';
 import { newSession } from '../workload/steps.ts';
-import { type Clock, machineClock } from '../workload/testbed.ts';
+import { type Clock, realClock } from '../workload/testbed.ts';
 import { withRetries } from '../workload/with-retries.ts';
 
 /** A write that is not readable after this time counts as lost. */
@@ -23,18 +23,18 @@ export async function sessionLag({
   random: Random;
 }): Promise<number> {
   const owner = { uid: random.hex(16), normalizedEmail: 'lag@example.org', generation: 1 };
-  const session = newSession(owner, { clock: machineClock, random });
+  const session = newSession(owner, { clock: realClock, random });
   await withRetries(() => store.createSession(session, { normalizedEmail: owner.normalizedEmail, events: [] }));
-  return msUntil(async () => (await reader.execute(FIND_SESSION, [session.storedId])).length > 0, machineClock);
+  return msUntil(async () => (await reader.execute(FIND_SESSION, [session.storedId])).length > 0, realClock);
 }
 
 /** Polls until the condition is true. @throws Error on timeout. */
 export async function msUntil(isTrue: () => Promise<boolean>, { now, pause }: Clock): Promise<number> {
   const from = now();
   for (;;) {
-    const askedAt = now();
-    if (await isTrue()) return askedAt - from;
-    if (askedAt - from > LAG_MS_MAX) throw new Error(`a write was not read in another region after ${LAG_MS_MAX} ms`);
+    const polledAt = now();
+    if (await isTrue()) return polledAt - from;
+    if (polledAt - from > LAG_MS_MAX) throw new Error(`a write was not read in another region after ${LAG_MS_MAX} ms`);
     await pause(POLL_EVERY_MS);
   }
 }

@@ -1,7 +1,7 @@
 /** Findings about the background load that clients of one region generate during a fault. */
 
 import type { Finding } from '../proof-row.ts';
-import { FAILED_SHARE_MAX, type Load, shareOf } from '../services/load.ts';
+import { FAILED_SHARE_MAX, type Load, summarizeLoad } from '../services/load.ts';
 
 /** Always tolerated, because in a small sample a single failure exceeds the allowed rate. */
 const FAILED_MAX = 3;
@@ -33,7 +33,7 @@ export function loadSafety({ answers }: Pick<Load, 'answers'>, time: Interval, {
 
 /** `loadSafety`, and the threshold for the share of failed requests. */
 export function loadFindings(load: Load, time: Interval, { region, when }: Subject): readonly Finding[] {
-  const { asked, failed, endings, msMax } = shareOf(load, time, region);
+  const { asked, failed, endings, msMax } = summarizeLoad(load, time, region);
   const list = Object.entries(endings).map(([ending, count]) => `${count} ${ending}`);
   return [
     loadSafety(load, time, { region, when }),

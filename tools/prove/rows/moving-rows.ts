@@ -3,46 +3,50 @@
  * replicas.
  */
 
-import { eachOf } from '../../../app/platform/each-of.ts';
+import { forEachConcurrent } from '../../../app/platform/each-of.ts';
 import { hintsDelivered } from '../environment/environment.ts';
-import { type Finding, none, type ProofContext, type ProofResult, scaled } from '../proof-row.ts';
+import { expectZero, type Finding, type ScenarioContext, type ScenarioResult, scaled } from '../proof-row.ts';
 import { accountsOn } from '../ring/management.ts';
-import type { RingNode } from '../ring/plan.ts';
-import { shareOf, startLoad } from '../services/load.ts';
+import type { TestNode } from '../ring/plan.ts';
+import { startLoad, summarizeLoad } from '../services/load.ts';
 import { readFinalState } from '../workload/final-state.ts';
-import { runLives } from '../workload/lives.ts';
+import { runMixedWorkload } from '../workload/lives.ts';
 import { createRandom } from '../workload/random.ts';
 import { createRecorder } from '../workload/recorder.ts';
 import { createAccount } from '../workload/steps.ts';
-import { machineClock } from '../workload/testbed.ts';
-import { answered, findingsOf } from './history-row.ts';
+import { realClock } from '../workload/testbed.ts';
+import { findingsOf, progressFindings } from './history-row.ts';
 
-const RESTING = 1000;
-const AT_ONCE = 8;
+const UNREAD_ACCOUNTS = 1000;
+const CONCURRENCY = 8;
 const LAG_MS_MAX = 30_000;
 /** Slows the workload by this factor, to leave CPU for starting nodes. */
-const SLOWER = 10;
+const SLOWDOWN_FACTOR = 10;
 
 /**
  * Creates accounts that are never read, so that read repair cannot hide missing replicas. @returns a check of one
  * region's SSTables.
  */
-export async function restingAccounts({ environment, seed, runName, scale }: ProofContext) {
+export async function createUnreadAccounts({ environment, seed, runName, scale }: ScenarioContext) {
   const testbed = await environment.testbed(createRandom(seed + 1));
   const recorder = createRecorder(testbed.clock, runName);
   const emails: string[] = [];
-  await eachOf(Array(scaled(RESTING, scale, { atLeast: 20 })).keys(), { atOnce: AT_ONCE }, async (number) => {
-    const email = `${runName}-${number}@resting.example`;
-    const person = {
-      region: testbed.random.pick(testbed.regions),
-      recorder,
-      testbed,
-      requester: { clientAddress: email },
-    };
-    if ((await createAccount(person, { email, replacesUid: undefined })).outcome === 'ok') emails.push(email);
-  });
+  await forEachConcurrent(
+    Array(scaled(UNREAD_ACCOUNTS, scale, { atLeast: 20 })).keys(),
+    { atOnce: CONCURRENCY },
+    async (number) => {
+      const email = `${runName}-${number}@resting.example`;
+      const user = {
+        region: testbed.random.pick(testbed.regions),
+        recorder,
+        testbed,
+        requester: { clientAddress: email },
+      };
+      if ((await createAccount(user, { email, replacesUid: undefined })).outcome === 'ok') emails.push(email);
+    },
+  );
   await hintsDelivered(environment.ring, () => undefined);
-  return async (nodes: readonly RingNode[]): Promise<Finding> => {
+  return async (nodes: readonly TestNode[]): Promise<Finding> => {
     const held = await Promise.all(nodes.map((node) => accountsOn(node, emails)));
     const racks = new Set(nodes.map(({ rack }) => rack)).size;
     const wrong = emails.filter((email) => held.filter((own) => own.includes(email)).length !== racks);
@@ -57,16 +61,16 @@ export async function restingAccounts({ environment, seed, runName, scale }: Pro
 
 /** Runs HTTP load and a recorded account workload for the duration of `work`, and then checks the history. */
 export async function underLoad(
-  { environment, seed, runName, scale, progress }: ProofContext,
-  work: () => Promise<Pick<ProofResult, 'tried' | 'findings'>>,
-): Promise<ProofResult> {
+  { environment, seed, runName, scale, progress }: ScenarioContext,
+  work: () => Promise<Pick<ScenarioResult, 'tried' | 'findings'>>,
+): Promise<ScenarioResult> {
   const testbed = await environment.testbed(createRandom(seed));
   const load = await startLoad(await environment.services(), { regions: environment.regions, name: runName });
-  const clock = { ...testbed.clock, pause: (ms: number) => testbed.clock.pause(SLOWER * ms) };
+  const clock = { ...testbed.clock, pause: (ms: number) => testbed.clock.pause(SLOWDOWN_FACTOR * ms) };
   let isWorking = true;
-  const from = machineClock.now();
+  const from = realClock.now();
   const [operations, { tried, findings: own }] = await Promise.all([
-    runLives(
+    runMixedWorkload(
       { ...testbed, clock },
       { accountsAtOnce: scaled(2, scale, { atLeast: 1 }), name: runName, goesOn: () => isWorking },
     ),
@@ -76,20 +80,20 @@ export async function underLoad(
     }),
   ]);
   await hintsDelivered(environment.ring, progress);
-  const final = await readFinalState(testbed, { operations, atOnce: AT_ONCE });
+  const final = await readFinalState(testbed, { operations, atOnce: CONCURRENCY });
   const { findings, objections, shown } = findingsOf(
     { operations, final, lagMsMax: LAG_MS_MAX },
     { 'acknowledged writes that were lost': ['lost-write'], 'stale reads': ['dead-token-alive', 'generation-fell'] },
   );
-  const requests = shareOf(load, { from, to: machineClock.now() });
+  const requests = summarizeLoad(load, { from, to: realClock.now() });
   const refused = load.answers.filter(({ ending }) => ending === 'refused').length;
   return {
     tried: `${tried}, during ${operations.length} operations and ${requests.asked} requests, of which ${requests.failed} failed`,
     findings: [
       ...own,
-      ...answered(operations),
+      ...progressFindings(operations),
       ...findings,
-      none('valid passwords and sessions that were rejected', refused),
+      expectZero('valid passwords and sessions that were rejected', refused),
     ],
     value: objections.length + refused,
     unit: 'objections',

@@ -1,22 +1,23 @@
 /** Scenario `replace`: a node loses its volume under load, and `picl-idp ring replace` streams its data back. */
 
-import { operate } from '../environment/commands.ts';
-import type { ProofRow } from '../proof-row.ts';
+import { runOperatorCommand } from '../environment/commands.ts';
+import type { Scenario } from '../proof-row.ts';
 import { createRandom } from '../workload/random.ts';
-import { restingAccounts, underLoad } from './moving-rows.ts';
+import { createUnreadAccounts, underLoad } from './moving-rows.ts';
 
-export const replace: ProofRow = {
+export const replace: Scenario = {
   name: 'replace',
   bar: 0,
   run: async (context) => {
     const { ring } = context.environment;
     const lost = createRandom(context.seed).pick(ring.nodes);
-    const replicasOn = await restingAccounts(context);
+    const replicasOn = await createUnreadAccounts(context);
     return underLoad(context, async () => {
       await ring.erase(lost);
       const command = `ring replace --node ${lost.name} --yes`;
       const seconds =
-        (await operate(context, command, { stopAt: 'it is JOINING' })) + (await operate(context, command));
+        (await runOperatorCommand(context, command, { stopAt: 'it is JOINING' })) +
+        (await runOperatorCommand(context, command));
       return {
         tried: `${lost.name} killed and erased, then replaced in ${seconds} s with one interruption`,
         findings: [await replicasOn(ring.nodes.filter(({ dataCentre }) => dataCentre === lost.dataCentre))],

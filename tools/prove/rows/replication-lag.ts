@@ -1,22 +1,22 @@
 /** Scenario `replication.lag`: measures the lag of plain writes and LWTs between the regions, in both directions. */
 
-import { eachOf } from '../../../app/platform/each-of.ts';
-import type { ProofContext, ProofRow } from '../proof-row.ts';
+import { forEachConcurrent } from '../../../app/platform/each-of.ts';
+import type { Scenario, ScenarioContext } from '../proof-row.ts';
 import { scaled } from '../proof-row.ts';
 import { createRandom } from '../workload/random.ts';
 import { createRecorder } from '../workload/recorder.ts';
 import { createAccount, setPassword } from '../workload/steps.ts';
-import { machineClock } from '../workload/testbed.ts';
+import { realClock } from '../workload/testbed.ts';
 import { msUntil, sessionLag } from './lag.ts';
 import { percentilesOf, percentilesText } from './percentiles.ts';
 
 const SESSIONS_EACH_WAY = 5000;
 const CLAIMS_EACH_WAY = 250;
-const AT_ONCE = 4;
+const CONCURRENCY = 4;
 /** The bound that Netflix used for a million records across two regions. This test has no WAN latency. */
 const LIMIT_MS = 500;
 
-export const replicationLag: ProofRow = {
+export const replicationLag: Scenario = {
   name: 'replication.lag',
   bar: 1,
   barKind: 'performance',
@@ -25,23 +25,26 @@ export const replicationLag: ProofRow = {
     const [one, other] = environment.regions;
     const sessions = scaled(SESSIONS_EACH_WAY, scale, { atLeast: 100 });
     const claims = scaled(CLAIMS_EACH_WAY, scale, { atLeast: 20 });
-    const ways = [
+    const directions = [
       { from: one, to: other },
       { from: other, to: one },
     ];
     const plain: number[] = [];
-    const decided: number[] = [];
+    const conditional: number[] = [];
     const details: Record<string, unknown> = {};
-    for (const way of ways) {
-      const lags = await sessionLags(context, way, sessions);
+    for (const direction of directions) {
+      const lags = await sessionLags(context, direction, sessions);
       plain.push(...lags);
-      const claimed = await claimLags(context, way, claims);
-      decided.push(...claimed);
-      details[`${way.from} to ${way.to}`] = { sessions: percentilesOf(lags), claims: percentilesOf(claimed) };
+      const claimed = await claimLags(context, direction, claims);
+      conditional.push(...claimed);
+      details[`${direction.from} to ${direction.to}`] = {
+        sessions: percentilesOf(lags),
+        claims: percentilesOf(claimed),
+      };
     }
-    const [ofPlain, ofDecided] = [percentilesOf(plain), percentilesOf(decided)];
+    const [ofPlain, ofConditional] = [percentilesOf(plain), percentilesOf(conditional)];
     return {
-      tried: `${plain.length} sessions written at LOCAL_QUORUM and ${decided.length} passwords set at SERIAL, half each way, read at LOCAL_QUORUM in the other region`,
+      tried: `${plain.length} sessions written at LOCAL_QUORUM and ${conditional.length} passwords set at SERIAL, half each way, read at LOCAL_QUORUM in the other region`,
       findings: [
         {
           kind: 'safety',
@@ -52,31 +55,31 @@ export const replicationLag: ProofRow = {
         {
           kind: 'performance',
           what: 'lag of password changes',
-          found: percentilesText(ofDecided),
-          holds: decided.length > claims,
+          found: percentilesText(ofConditional),
+          holds: conditional.length > claims,
         },
       ],
       value: ofPlain.p999,
       unit: 'ms, p99.9 of sessions',
       limit: LIMIT_MS,
-      details: { ...details, sessions: ofPlain, claims: ofDecided },
+      details: { ...details, sessions: ofPlain, claims: ofConditional },
     };
   },
 };
 
-interface Way {
+interface Direction {
   readonly from: string;
   readonly to: string;
 }
 
 async function sessionLags(
-  { environment, seed, progress }: ProofContext,
-  { from, to }: Way,
+  { environment, seed, progress }: ScenarioContext,
+  { from, to }: Direction,
   count: number,
 ): Promise<readonly number[]> {
   const [store, reader, random] = [await environment.store(from), environment.operatorIn(to), createRandom(seed)];
   const lags: number[] = [];
-  await eachOf(Array(count).keys(), { atOnce: AT_ONCE }, async () => {
+  await forEachConcurrent(Array(count).keys(), { atOnce: CONCURRENCY }, async () => {
     lags.push(await sessionLag({ store, reader, random }));
     progress(`${lags.length} of ${count} sessions from ${from} to ${to}`);
   });
@@ -86,26 +89,26 @@ async function sessionLags(
 const READ_GENERATION = 'SELECT generation FROM picl_claims.accounts WHERE normalized_email = ?';
 
 async function claimLags(
-  { environment, seed, runName, progress }: ProofContext,
-  { from, to }: Way,
+  { environment, seed, runName, progress }: ScenarioContext,
+  { from, to }: Direction,
   count: number,
 ): Promise<readonly number[]> {
   const testbed = await environment.testbed(createRandom(seed));
   const reader = environment.operatorIn(to);
   const region = testbed.regions.find(({ name }) => name === from);
   if (region === undefined) throw new RangeError(`no region ${from}`);
-  const recorder = createRecorder(machineClock, 'lag');
+  const recorder = createRecorder(realClock, 'lag');
   const lags: number[] = [];
-  await eachOf(Array(count).keys(), { atOnce: AT_ONCE }, async (number) => {
+  await forEachConcurrent(Array(count).keys(), { atOnce: CONCURRENCY }, async (number) => {
     const email = `${runName}-${from}-${number}@example.org`;
-    const person = { region, recorder, testbed, requester: { clientAddress: email } };
-    const { account, outcome } = await createAccount(person, { email, replacesUid: undefined });
-    if (outcome !== 'ok' || (await setPassword(person, account)) !== 'ok') return;
+    const user = { region, recorder, testbed, requester: { clientAddress: email } };
+    const { account, outcome } = await createAccount(user, { email, replacesUid: undefined });
+    if (outcome !== 'ok' || (await setPassword(user, account)) !== 'ok') return;
     const isRead = async () => {
       const [row] = await reader.execute(READ_GENERATION, [email]);
       return Number(row?.['generation']) > account.generation;
     };
-    lags.push(await msUntil(isRead, machineClock));
+    lags.push(await msUntil(isRead, realClock));
     progress(`${lags.length} of ${count} passwords from ${from} to ${to}`);
   });
   return lags;

@@ -1,13 +1,13 @@
 /** Scenario `restore.node`: restores one node from backup under load. The node must catch up before it serves reads. */
 
-import { operate } from '../environment/commands.ts';
-import { none, type ProofRow } from '../proof-row.ts';
+import { runOperatorCommand } from '../environment/commands.ts';
+import { expectZero, type Scenario } from '../proof-row.ts';
 import { stateOf } from '../ring/management.ts';
 import { backUp } from '../ring/night.ts';
 import { createRandom } from '../workload/random.ts';
-import { restingAccounts, underLoad } from './moving-rows.ts';
+import { createUnreadAccounts, underLoad } from './moving-rows.ts';
 
-export const restoreNode: ProofRow = {
+export const restoreNode: Scenario = {
   name: 'restore.node',
   bar: 0,
   isLong: true,
@@ -15,20 +15,23 @@ export const restoreNode: ProofRow = {
     const { ring } = context.environment;
     const node = createRandom(context.seed).pick(ring.nodes);
     const backup = await backUp(ring);
-    const replicasOn = await restingAccounts(context);
+    const replicasOn = await createUnreadAccounts(context);
     return underLoad(context, async () => {
       const command = `ring restore --node ${node.name} --backup ${backup} --yes`;
-      const before = await operate(context, command, { stopAt: `system_auth of ${node.name} is compared` });
+      const before = await runOperatorCommand(context, command, { stopAt: `system_auth of ${node.name} is compared` });
       const views = await Promise.all(ring.nodes.filter((other) => other !== node).map(stateOf));
       const findings = [
-        none(
+        expectZero(
           'peers that saw the node as up during its repair',
           views.filter(({ LiveNodes }) => LiveNodes.includes(node.address)).length,
         ),
-        none('CQL ports open on the node during its repair', Number((await stateOf(node)).NativeTransportRunning)),
+        expectZero(
+          'CQL ports open on the node during its repair',
+          Number((await stateOf(node)).NativeTransportRunning),
+        ),
         await replicasOn(ring.nodes.filter(({ dataCentre }) => dataCentre === node.dataCentre)),
       ];
-      const seconds = before + (await operate(context, command));
+      const seconds = before + (await runOperatorCommand(context, command));
       return { tried: `${node.name} restored in ${seconds} s with one interruption`, findings };
     });
   },

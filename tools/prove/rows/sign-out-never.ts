@@ -4,22 +4,22 @@
  */
 
 import type { AccountsClient } from '../../../app/client/client.ts';
-import { eachOf } from '../../../app/platform/each-of.ts';
-import { none, type ProofContext, type ProofRow, scaled } from '../proof-row.ts';
-import { type Answered, answerTo, clientIn } from '../services/client.ts';
+import { forEachConcurrent } from '../../../app/platform/each-of.ts';
+import { expectZero, type Scenario, type ScenarioContext, scaled } from '../proof-row.ts';
+import { clientIn, observeRequest, type RequestResult } from '../services/client.ts';
 import type { Services } from '../services/services.ts';
 import { createRandom } from '../workload/random.ts';
-import { machineClock } from '../workload/testbed.ts';
+import { realClock } from '../workload/testbed.ts';
 import { sessionLag } from './lag.ts';
 import { percentilesOf, percentilesText } from './percentiles.ts';
 
-const HOPPERS = 300;
-const HOPPERS_AT_ONCE = 4;
+const CLIENTS = 300;
+const CONCURRENCY = 4;
 const PASSWORD = 'the first password';
 const NEXT_PASSWORD = 'the next password';
 /** A revoked token that is still accepted after this time counts as never revoked. */
-const REVOKED_MS_MAX = 60_000;
-const BETWEEN_LOOKS_MS = 5;
+const REVOCATION_TIMEOUT_MS = 60_000;
+const POLL_MS = 5;
 /**
  * A revoked credential may be accepted during the replication lag. The lag is sampled on other writes, so allow twice
  * its maximum.
@@ -37,7 +37,7 @@ const UNAVAILABLE_MAX = 3;
 const LAG_EVERY_MS = 100;
 
 /** Observations from all clients. */
-interface Seen {
+interface Observations {
   /** Descriptions of wrong responses. */
   readonly wrong: string[];
   /** Number of checks per kind of region switch. */
@@ -47,7 +47,7 @@ interface Seen {
   unavailable: number;
 }
 
-export const signOutNever: ProofRow = {
+export const signOutNever: Scenario = {
   name: 'sign-out.never',
   bar: 0,
   // The value includes late revocations; the findings cover its safety part.
@@ -55,34 +55,38 @@ export const signOutNever: ProofRow = {
   run: async (context) => {
     const { environment, scale, runName, progress } = context;
     const services = await environment.services();
-    const hoppers = scaled(HOPPERS, scale, { atLeast: 8 });
-    const seen: Seen = { wrong: [], hops: new Map(), revoked: [], unavailable: 0 };
-    const hopOf = (number: number, into: Seen) => {
+    const clients = scaled(CLIENTS, scale, { atLeast: 8 });
+    const seen: Observations = { wrong: [], hops: new Map(), revoked: [], unavailable: 0 };
+    const hopOf = (number: number, into: Observations) => {
       const [from = '', to = ''] = number % 2 === 0 ? environment.regions : environment.regions.toReversed();
       return hop({ services, from, to, email: `${runName}-${number}@example.org`, seen: into });
     };
     // Warm up the JIT compilers with two clients. Only their wrong responses count.
-    for (const number of [hoppers, hoppers + 1]) await hopOf(number, { ...seen, hops: new Map(), revoked: [] });
+    for (const number of [clients, clients + 1]) await hopOf(number, { ...seen, hops: new Map(), revoked: [] });
     const sampling = sampleLag(context);
     let hopped = 0;
-    await eachOf(Array(hoppers).keys(), { atOnce: scaled(HOPPERS_AT_ONCE, scale, { atLeast: 1 }) }, async (number) => {
-      await hopOf(number, seen);
-      hopped += 1;
-      progress(`${hopped} of ${hoppers} clients switched regions`);
-    });
+    await forEachConcurrent(
+      Array(clients).keys(),
+      { atOnce: scaled(CONCURRENCY, scale, { atLeast: 1 }) },
+      async (number) => {
+        await hopOf(number, seen);
+        hopped += 1;
+        progress(`${hopped} of ${clients} clients switched regions`);
+      },
+    );
     const lag = percentilesOf(await sampling.stop());
     const revoked = percentilesOf(seen.revoked);
-    const takenMsMax = LAG_FACTOR * lag.max + SLACK_MS;
-    const tooLate = seen.revoked.filter((ms) => ms > takenMsMax).length;
+    const acceptedLimitMs = LAG_FACTOR * lag.max + SLACK_MS;
+    const tooLate = seen.revoked.filter((ms) => ms > acceptedLimitMs).length;
     const hops = [...seen.hops.values()].reduce((sum, count) => sum + count, 0);
     const unavailableMax = Math.max(UNAVAILABLE_MAX, Math.floor((hops * UNAVAILABLE_PER_THOUSAND_MAX) / 1000));
     return {
-      tried: `${hoppers} clients, each with ${hops / hoppers} requests to the other region right after sign-up, login, password change or sign-out`,
+      tried: `${clients} clients, each with ${hops / clients} requests to the other region right after sign-up, login, password change or sign-out`,
       findings: [
-        none('valid tokens and passwords that were rejected', seen.wrong.length),
-        none(
+        expectZero('valid tokens and passwords that were rejected', seen.wrong.length),
+        expectZero(
           'revoked tokens and passwords that were never rejected',
-          seen.revoked.filter((ms) => ms >= REVOKED_MS_MAX).length,
+          seen.revoked.filter((ms) => ms >= REVOCATION_TIMEOUT_MS).length,
         ),
         {
           kind: 'safety',
@@ -98,7 +102,7 @@ export const signOutNever: ProofRow = {
         },
         {
           kind: 'performance',
-          what: `revoked tokens and passwords accepted after more than ${Math.ceil(takenMsMax)} ms, with a lag of ${percentilesText(lag)}`,
+          what: `revoked tokens and passwords accepted after more than ${Math.ceil(acceptedLimitMs)} ms, with a lag of ${percentilesText(lag)}`,
           found: `${tooLate}; last accepted ${percentilesText(revoked)}`,
           holds: tooLate === 0,
         },
@@ -122,48 +126,49 @@ interface Hop {
   readonly from: string;
   readonly to: string;
   readonly email: string;
-  readonly seen: Seen;
+  readonly seen: Observations;
 }
 
 async function hop({ services, from, to, email, seen }: Hop): Promise<void> {
   const here = clientIn(services, from);
   const there = clientIn(services, to);
-  const judge = (what: string, region: string, { ending, errno }: Answered<unknown>) => {
+  const judge = (what: string, region: string, { ending, errno }: RequestResult<unknown>) => {
     if (ending === 'unavailable' || ending === 'unreachable') seen.unavailable += 1;
     if (ending === 'refused') seen.wrong.push(`${what}: errno ${errno} in ${region} for ${email}`);
   };
-  const expect = (what: string, answered: Answered<unknown>) => {
+  const expect = (what: string, result: RequestResult<unknown>) => {
     seen.hops.set(what, (seen.hops.get(what) ?? 0) + 1);
-    judge(what, to, answered);
+    judge(what, to, result);
   };
-  const begin = async <Value>(what: string, ask: () => Promise<Value>): Promise<Value | undefined> => {
-    const answered = await answerTo(ask);
-    judge(what, from, answered);
-    return answered.value;
+  const begin = async <Value>(what: string, send: () => Promise<Value>): Promise<Value | undefined> => {
+    const result = await observeRequest(send);
+    judge(what, from, result);
+    return result.value;
   };
   const account = await begin('sign-up', () =>
     here.createAccount({ email, password: PASSWORD, preVerified: true, keys: true }),
   );
   if (account === undefined) return;
   const { sessionToken, keyFetchToken = '', unwrapBkey } = account;
-  expect('status after sign-up', await answerTo(() => there.emailStatus(sessionToken)));
-  expect('keys after sign-up', await answerTo(() => there.fetchKeys({ keyFetchToken, unwrapBkey })));
-  expect('login after sign-up', await answerTo(() => there.login({ email, password: PASSWORD })));
+  expect('status after sign-up', await observeRequest(() => there.emailStatus(sessionToken)));
+  expect('keys after sign-up', await observeRequest(() => there.fetchKeys({ keyFetchToken, unwrapBkey })));
+  expect('login after sign-up', await observeRequest(() => there.login({ email, password: PASSWORD })));
 
   const second = await begin('login', () => here.login({ email, password: PASSWORD }));
   if (second === undefined) return;
-  expect('status after login', await answerTo(() => there.emailStatus(second.sessionToken)));
-  const ended = await answerTo(() => here.destroySession(second.sessionToken));
+  expect('status after login', await observeRequest(() => there.emailStatus(second.sessionToken)));
+  const ended = await observeRequest(() => here.destroySession(second.sessionToken));
   judge('sign-out', from, ended);
-  if (ended.ending === 'served') seen.revoked.push(await lastTaken(() => there.sessionStatus(second.sessionToken)));
+  if (ended.ending === 'served')
+    seen.revoked.push(await lastAcceptedMs(() => there.sessionStatus(second.sessionToken)));
 
   const next = await begin('password change', () => changePassword(here, { email, sessionToken }));
   if (next === undefined) return;
   const [oldToken, oldPassword, status, login] = await Promise.all([
-    lastTaken(() => there.sessionStatus(sessionToken)),
-    lastTaken(() => there.login({ email, password: PASSWORD })),
-    answerTo(() => there.emailStatus(next)),
-    answerTo(() => there.login({ email, password: NEXT_PASSWORD })),
+    lastAcceptedMs(() => there.sessionStatus(sessionToken)),
+    lastAcceptedMs(() => there.login({ email, password: PASSWORD })),
+    observeRequest(() => there.emailStatus(next)),
+    observeRequest(() => there.login({ email, password: NEXT_PASSWORD })),
   ]);
   seen.revoked.push(oldToken, oldPassword);
   expect('status after password change', status);
@@ -189,29 +194,29 @@ async function changePassword(
  * Repeats a request until it is rejected. @returns the ms until the last successful request was sent; 0 if none
  * succeeded.
  */
-async function lastTaken(ask: () => Promise<unknown>): Promise<number> {
-  const from = machineClock.now();
+async function lastAcceptedMs(send: () => Promise<unknown>): Promise<number> {
+  const from = realClock.now();
   let last = 0;
   for (;;) {
-    const { ending, askedAt } = await answerTo(ask);
+    const { ending, askedAt } = await observeRequest(send);
     if (ending === 'refused') return last;
     if (ending === 'served') last = Math.max(Number.MIN_VALUE, askedAt - from);
-    if (askedAt - from > REVOKED_MS_MAX) return REVOKED_MS_MAX;
-    await machineClock.pause(BETWEEN_LOOKS_MS);
+    if (askedAt - from > REVOCATION_TIMEOUT_MS) return REVOCATION_TIMEOUT_MS;
+    await realClock.pause(POLL_MS);
   }
 }
 
 /** Samples the replication lag in the background, alternating directions. */
-function sampleLag({ environment, seed }: ProofContext): { stop(): Promise<readonly number[]> } {
+function sampleLag({ environment, seed }: ScenarioContext): { stop(): Promise<readonly number[]> } {
   const lags: number[] = [];
   const random = createRandom(seed);
   let stopped = false;
   const sampling = (async () => {
-    for (let turn = 0; !stopped; turn += 1) {
-      const [from, to] = turn % 2 === 0 ? environment.regions : [...environment.regions].reverse();
+    for (let round = 0; !stopped; round += 1) {
+      const [from, to] = round % 2 === 0 ? environment.regions : [...environment.regions].reverse();
       const reader = environment.operatorIn(to ?? '');
       lags.push(await sessionLag({ store: await environment.store(from ?? ''), reader, random }));
-      await machineClock.pause(LAG_EVERY_MS);
+      await realClock.pause(LAG_EVERY_MS);
     }
   })();
   sampling.catch(() => undefined);

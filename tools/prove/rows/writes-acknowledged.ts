@@ -3,9 +3,9 @@
  * for consistency.
  */
 
-import { type ProofRow, scaled } from '../proof-row.ts';
-import { runLives } from '../workload/lives.ts';
-import { answered, countsOf, findingsOf, runWhileKilling } from './history-row.ts';
+import { type Scenario, scaled } from '../proof-row.ts';
+import { runMixedWorkload } from '../workload/lives.ts';
+import { countsOf, findingsOf, progressFindings, runWhileKilling } from './history-row.ts';
 
 const SECONDS = 600;
 const ACCOUNTS_AT_ONCE = 30;
@@ -13,22 +13,22 @@ const ACCOUNTS_AT_ONCE_SMALL = 2;
 /** Hard limit, in case nodes recover slowly. */
 const MINUTES_MAX = 90;
 
-export const writesAcknowledged: ProofRow = {
+export const writesAcknowledged: Scenario = {
   name: 'writes.acknowledged',
   bar: 0,
   run: async (context) => {
     const { scale, runName, progress } = context;
     const startedAt = performance.now();
-    const enough = startedAt + 1000 * scaled(SECONDS, scale, { atLeast: 20 });
-    const over = startedAt + MINUTES_MAX * 60_000;
+    const earliestEnd = startedAt + 1000 * scaled(SECONDS, scale, { atLeast: 20 });
+    const deadline = startedAt + MINUTES_MAX * 60_000;
     const { history, kills, ...converged } = await runWhileKilling(context, (testbed, killed) =>
-      runLives(testbed, {
+      runMixedWorkload(testbed, {
         accountsAtOnce: scale < 1 ? ACCOUNTS_AT_ONCE_SMALL : ACCOUNTS_AT_ONCE,
         name: runName,
         goesOn: (operations) => {
           progress(`${operations} operations`);
           const now = performance.now();
-          return (now < enough || !killed()) && now < over;
+          return (now < earliestEnd || !killed()) && now < deadline;
         },
       }),
     );
@@ -43,7 +43,7 @@ export const writesAcknowledged: ProofRow = {
     const { length } = history.operations;
     return {
       tried: `${length} concurrent operations from both regions on ${emailsOf(history.operations)} emails, ${kills} nodes killed`,
-      findings: [...answered(history.operations), ...findings],
+      findings: [...progressFindings(history.operations), ...findings],
       value: objections.length,
       unit: 'objections',
       limit: length,

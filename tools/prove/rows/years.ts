@@ -3,32 +3,43 @@
  * rotation, and then checks the data.
  */
 
-import { eachOf } from '../../../app/platform/each-of.ts';
+import { forEachConcurrent } from '../../../app/platform/each-of.ts';
 import { catchUnavailable } from '../../../app/storage/cassandra/decision.ts';
 import { createJanitor } from '../../../app/storage/cassandra/janitor.ts';
-import { DEAD_SECONDS, ENDED_ACCOUNT_SECONDS, SESSION_SECONDS } from '../../../app/storage/cassandra/lifetimes.ts';
+import {
+  DELETED_ACCOUNT_SECONDS,
+  REVOCATION_SECONDS,
+  SESSION_SECONDS,
+} from '../../../app/storage/cassandra/lifetimes.ts';
 import type { Store } from '../../../app/storage/open.ts';
-import { operate } from '../environment/commands.ts';
+import { runOperatorCommand } from '../environment/commands.ts';
 import { SESSION_IDLE_MS } from '../environment/environment.ts';
-import { openWithShortClocks, shortenGrace } from '../environment/short-clocks.ts';
-import { brokenOf, type Finding, none, type ProofContext, type ProofRow, scaled } from '../proof-row.ts';
-import { comeBack, compact, forgetHints, keepHints, scheduleRepairs, standAside } from '../ring/management.ts';
+import { openWithShortTtls, shortenGrace } from '../environment/short-clocks.ts';
+import {
+  expectZero,
+  type Finding,
+  resultFromFindings,
+  type Scenario,
+  type ScenarioContext,
+  scaled,
+} from '../proof-row.ts';
+import { bringOnline, compact, disableHints, enableHints, scheduleRepairs, takeOffline } from '../ring/management.ts';
 import { renewCertificates } from '../ring/secrets.ts';
-import { belongingsOf, giveBelongings } from '../workload/belongings.ts';
-import { type Member, makeCohort, meetFates } from '../workload/cohort.ts';
+import { createUserResources, readUserResources } from '../workload/belongings.ts';
+import { type CohortUser, makeCohort, runPlannedActions } from '../workload/cohort.ts';
 import { readFinalState } from '../workload/final-state.ts';
 import { createRandom } from '../workload/random.ts';
 import { createRecorder, type Recorder } from '../workload/recorder.ts';
 import { isSessionUsable, isTokenUsable, openToken, takeToken } from '../workload/steps.ts';
-import { machineClock, type Testbed } from '../workload/testbed.ts';
+import { realClock, type Testbed } from '../workload/testbed.ts';
 import { withRetries } from '../workload/with-retries.ts';
-import { answered, findingsOf } from './history-row.ts';
+import { findingsOf, progressFindings } from './history-row.ts';
 
 const YEARS = 10;
 const YEAR_MS = 170_000;
 const DAY_SECONDS = 86_400;
 const OF_EACH_FATE = 10;
-const AT_ONCE = 8;
+const CONCURRENCY = 8;
 const LAG_MS_MAX = 30_000;
 /** Interval between rounds of user activity and janitor batches. */
 const ROUND_MS = 5000;
@@ -38,36 +49,36 @@ const STEP_ROWS = 100;
 const shortened = (seconds: number) => (seconds * YEAR_MS) / (365 * DAY_SECONDS);
 const GRACE_SECONDS = Math.ceil(shortened(10 * DAY_SECONDS) / 1000);
 
-interface World {
+interface Simulation {
   readonly testbed: Testbed;
   readonly recorder: Recorder;
-  readonly cohorts: { readonly madeAt: number; readonly members: readonly Member[] }[];
-  readonly ended: Member[];
+  readonly cohorts: { readonly madeAt: number; readonly members: readonly CohortUser[] }[];
+  readonly ended: CohortUser[];
   readonly stores: readonly Store[];
   /** Each user's uid on the storage node. */
-  readonly numbers: Map<Member, number | undefined>;
+  readonly numbers: Map<CohortUser, number | undefined>;
   /** Each user's key fetch token, which is consumed while a node is down. */
-  readonly tokens: Map<Member, string>;
+  readonly tokens: Map<CohortUser, string>;
 }
 
-export const years: ProofRow = {
+export const years: Scenario = {
   name: 'years',
   bar: 0,
   isLong: true,
   run: async (context) => {
     const { environment, seed, runName, scale } = context;
     const { ring } = environment;
-    const clocks = { sessionIdleMs: SESSION_IDLE_MS, longestMs: shortened(DEAD_SECONDS) };
+    const clocks = { sessionIdleMs: SESSION_IDLE_MS, longestMs: shortened(REVOCATION_SECONDS) };
     const regions = await Promise.all(
       environment.regions.map(async (name) => ({
         name,
-        ...(await openWithShortClocks(ring, { region: name, ...clocks })),
+        ...(await openWithShortTtls(ring, { region: name, ...clocks })),
       })),
     );
-    const testbed = { regions, clock: machineClock, random: createRandom(seed) };
-    const world: World = {
+    const testbed = { regions, clock: realClock, random: createRandom(seed) };
+    const simulation: Simulation = {
       testbed,
-      recorder: createRecorder(machineClock, runName),
+      recorder: createRecorder(realClock, runName),
       cohorts: [],
       ended: [],
       stores: regions.map(({ store }) => store),
@@ -75,26 +86,29 @@ export const years: ProofRow = {
       tokens: new Map(),
     };
     const graces = await shortenGrace(environment.operatorIn(environment.regions[0]), GRACE_SECONDS);
-    const stops = regions.map((region) => startEverydayLife(region, world));
+    const stops = regions.map((region) => startBackgroundActivity(region, simulation));
     const count = scaled(YEARS, scale, { atLeast: 3 });
     try {
       const begunAt = Date.now();
       let returned = 0;
       for (let year = 1; year <= count; year += 1) {
-        await liveYear(year, world, { ...context, progress: (text) => context.progress(`year ${year}: ${text}`) });
-        await machineClock.pause(Math.max(0, begunAt + year * YEAR_MS - Date.now()));
-        returned += await countUsable(world.ended, testbed);
+        await simulateYear(year, simulation, {
+          ...context,
+          progress: (text) => context.progress(`year ${year}: ${text}`),
+        });
+        await realClock.pause(Math.max(0, begunAt + year * YEAR_MS - Date.now()));
+        returned += await countUsable(simulation.ended, testbed);
       }
-      for (const { client, store } of regions.slice(0, 1)) await walkOnce(createJanitor(client, store), context);
+      for (const { client, store } of regions.slice(0, 1)) await scanOnce(createJanitor(client, store), context);
       const findings = [
-        none('revoked sessions that were valid at the end of any year', returned),
-        ...(await lookBack(world, context)),
-        ...(await lookAtBelongings(world)),
+        expectZero('revoked sessions that were valid at the end of any year', returned),
+        ...(await checkAccountsAndSessions(simulation, context)),
+        ...(await checkResources(simulation)),
       ];
       return {
         tried: `${count} years of ${YEAR_MS / 1000} s, each with one node missing all revocations and another node lost; certificates rotated every 2 years, passwords every 3`,
-        ...brokenOf(findings),
-        details: { operations: world.recorder.operations.length },
+        ...resultFromFindings(findings),
+        details: { operations: simulation.recorder.operations.length },
       };
     } finally {
       await Promise.all(stops.map((stop) => stop()));
@@ -105,49 +119,50 @@ export const years: ProofRow = {
   },
 };
 
-async function liveYear(
+async function simulateYear(
   year: number,
-  { testbed, recorder, cohorts, ended, stores, numbers, tokens }: World,
-  context: ProofContext,
+  { testbed, recorder, cohorts, ended, stores, numbers, tokens }: Simulation,
+  context: ScenarioContext,
 ): Promise<void> {
   const { ring } = context.environment;
   const members = await makeCohort(testbed, { name: `${context.runName}-${year}`, ofEachFate: OF_EACH_FATE, recorder });
   cohorts.push({ madeAt: Date.now(), members });
-  await eachOf(members, { atOnce: AT_ONCE }, async (member) => {
+  await forEachConcurrent(members, { atOnce: CONCURRENCY }, async (member) => {
     const own = stores.find((store) => store === member.person.region.store);
-    if (own !== undefined) numbers.set(member, await giveBelongings(member, own));
+    if (own !== undefined) numbers.set(member, await createUserResources(member, own));
   });
   // Create the tokens last, because their one-month TTL is only seconds here.
-  await eachOf(members, { atOnce: AT_ONCE }, async (member) => {
+  await forEachConcurrent(members, { atOnce: CONCURRENCY }, async (member) => {
     tokens.set(member, await openToken(member.person, member.account, 'keyFetchToken'));
   });
-  const sleeper = testbed.random.pick(ring.nodes);
-  const awake = ring.nodes.filter((node) => node !== sleeper);
-  await Promise.all([standAside(sleeper), ...awake.map(forgetHints)]);
-  await eachOf(members, { atOnce: AT_ONCE }, async (member) => {
+  const offlineNode = testbed.random.pick(ring.nodes);
+  const onlineNodes = ring.nodes.filter((node) => node !== offlineNode);
+  await Promise.all([takeOffline(offlineNode), ...onlineNodes.map(disableHints)]);
+  await forEachConcurrent(members, { atOnce: CONCURRENCY }, async (member) => {
     await takeToken(member.person, 'keyFetchToken', tokens.get(member) ?? '');
   });
-  ended.push(...(await meetFates(members)));
-  await machineClock.pause(1000 * GRACE_SECONDS);
-  for (const keyspace of ['picl', 'picl_claims']) await Promise.all(awake.map((node) => compact(node, keyspace)));
-  await Promise.all([comeBack(sleeper), ...awake.map(keepHints)]);
-  await ring.together();
+  ended.push(...(await runPlannedActions(members)));
+  await realClock.pause(1000 * GRACE_SECONDS);
+  for (const keyspace of ['picl', 'picl_claims']) await Promise.all(onlineNodes.map((node) => compact(node, keyspace)));
+  await Promise.all([bringOnline(offlineNode), ...onlineNodes.map(enableHints)]);
+  await ring.waitUntilAllUp();
   // The worst case: this leaves only one node in the region that has the revocations.
-  const lost = testbed.random.pick(awake.filter(({ dataCentre }) => dataCentre === sleeper.dataCentre));
+  const lost = testbed.random.pick(onlineNodes.filter(({ dataCentre }) => dataCentre === offlineNode.dataCentre));
   await ring.erase(lost);
-  await operate(context, `ring replace --node ${lost.name} --yes`);
+  await runOperatorCommand(context, `ring replace --node ${lost.name} --yes`);
   // A repair takes longer than three simulated days, so schedule one per node and year.
   await Promise.all(ring.nodes.map((node) => scheduleRepairs(node, `${YEAR_MS / 1000}s`)));
   if (year % 2 === 0) {
     await renewCertificates(ring.description);
     for (const node of ring.nodes) await ring.correct(node);
   }
-  if (year % 3 === 0) for (const command of ['keys renew --passwords', 'cluster init']) await operate(context, command);
+  if (year % 3 === 0)
+    for (const command of ['keys renew --passwords', 'cluster init']) await runOperatorCommand(context, command);
 }
 
-function janitorsStep() {
+function janitorOptions() {
   // Shift the janitor's clock, so that a deleted account can be purged after the scaled retention.
-  const now = Date.now() + 1000 * ENDED_ACCOUNT_SECONDS - shortened(ENDED_ACCOUNT_SECONDS);
+  const now = Date.now() + 1000 * DELETED_ACCOUNT_SECONDS - shortened(DELETED_ACCOUNT_SECONDS);
   return { now, rowsMax: STEP_ROWS, sessionIdleMs: SESSION_IDLE_MS, deadRowsRetentionMs: 0, eventsRetentionMs: 0 };
 }
 
@@ -155,50 +170,53 @@ function janitorsStep() {
  * Runs one full janitor scan with all nodes up. In production a scan takes days at most. The background scans here
  * often find a node down, and take simulated years on a cluster that other scenarios have filled.
  */
-async function walkOnce(step: ReturnType<typeof createJanitor>, { environment }: ProofContext): Promise<void> {
+async function scanOnce(step: ReturnType<typeof createJanitor>, { environment }: ScenarioContext): Promise<void> {
   const [row] = await environment
     .operatorIn(environment.regions[0])
     .execute('SELECT count(*) FROM picl_claims.accounts');
   // Two extra batches cover the random start and the wraparound.
   for (let left = Number(row?.['count']) + 2 * STEP_ROWS; left > 0; left -= STEP_ROWS)
-    await withRetries(() => step(janitorsStep()));
+    await withRetries(() => step(janitorOptions()));
 }
 
 /**
  * Starts a region's background activity: touching active sessions and running the janitor. @returns a function that
  * stops it.
  */
-function startEverydayLife({ name, store }: { name: string; store: Store }, { cohorts }: World): () => Promise<void> {
-  let goesOn = true;
+function startBackgroundActivity(
+  { name, store }: { name: string; store: Store },
+  { cohorts }: Simulation,
+): () => Promise<void> {
+  let isRunning = true;
   const live = async () => {
-    while (goesOn) {
+    while (isRunning) {
       for (const { fate, person, session } of cohorts.flatMap(({ members }) => members))
         if (fate === 'comes often' && person.region.name === name)
           await catchUnavailable(store.touchSession(session, { lastAccessAt: Date.now(), userAgent: null }));
-      await catchUnavailable(store.prune(janitorsStep()));
-      await machineClock.pause(ROUND_MS);
+      await catchUnavailable(store.prune(janitorOptions()));
+      await realClock.pause(ROUND_MS);
     }
   };
   const living = live();
   return () => {
-    goesOn = false;
+    isRunning = false;
     return living;
   };
 }
 
 /** Counts valid sessions, once per region. */
-async function countUsable(members: readonly Member[], testbed: Testbed): Promise<number> {
+async function countUsable(members: readonly CohortUser[], testbed: Testbed): Promise<number> {
   let usable = 0;
   for (const region of testbed.regions)
-    await eachOf(members, { atOnce: AT_ONCE }, async ({ person, session }) => {
+    await forEachConcurrent(members, { atOnce: CONCURRENCY }, async ({ person, session }) => {
       if (await withRetries(() => isSessionUsable({ ...person, region }, session))) usable += 1;
     });
   return usable;
 }
 
-async function lookBack(
-  { testbed, recorder, cohorts, ended }: World,
-  { environment }: ProofContext,
+async function checkAccountsAndSessions(
+  { testbed, recorder, cohorts, ended }: Simulation,
+  { environment }: ScenarioContext,
 ): Promise<readonly Finding[]> {
   const operator = environment.operatorIn(environment.regions[0]);
   const rowsOf = async (cql: string, keys: readonly string[]) => {
@@ -209,12 +227,12 @@ async function lookBack(
   const olderThan = (seconds: number) =>
     cohorts.filter(({ madeAt }) => Date.now() - madeAt > shortened(seconds)).flatMap(({ members }) => members);
   const regulars = olderThan(0).filter(({ fate }) => fate === 'comes often');
-  const past = olderThan(DEAD_SECONDS + SESSION_SECONDS).filter(({ fate }) => fate !== 'comes often');
+  const past = olderThan(REVOCATION_SECONDS + SESSION_SECONDS).filter(({ fate }) => fate !== 'comes often');
   const gone = past.filter((member) => member.fate === 'leaves' && ended.includes(member));
   // The checker does not model TTLs, so pass only the account operations.
   const operations = recorder.operations.filter((one) => 'email' in one);
-  const final = await readFinalState(testbed, { operations, atOnce: AT_ONCE });
-  const promises = {
+  const final = await readFinalState(testbed, { operations, atOnce: CONCURRENCY });
+  const guarantees = {
     'accounts that were lost, reappeared, or have the wrong password': [
       'lost-write',
       'duplicate-claim',
@@ -226,20 +244,20 @@ async function lookBack(
   );
   const repairs = rounds.filter((row) => Number(row['repair_finish_ts']) > Number(row['repair_start_ts'])).length;
   return [
-    ...answered(recorder.operations),
-    ...findingsOf({ operations, final, lagMsMax: LAG_MS_MAX }, promises).findings,
-    none(
+    ...progressFindings(recorder.operations),
+    ...findingsOf({ operations, final, lagMsMax: LAG_MS_MAX }, guarantees).findings,
+    expectZero(
       `active sessions lost in a region, out of ${regulars.length}`,
       testbed.regions.length * regulars.length - (await countUsable(regulars, testbed)),
     ),
-    none(
+    expectZero(
       `expired sessions that still have a row, out of ${past.length}`,
       await rowsOf(
         'SELECT stored_id FROM picl.sessions WHERE stored_id = ?',
         past.map(({ session }) => session),
       ),
     ),
-    none(
+    expectZero(
       `deleted users whose email is still stored, out of ${gone.length}`,
       await rowsOf(
         'SELECT uid FROM picl_claims.accounts WHERE normalized_email = ?',
@@ -255,21 +273,21 @@ async function lookBack(
   ];
 }
 
-async function lookAtBelongings({ stores, numbers, tokens, ended }: World): Promise<readonly Finding[]> {
+async function checkResources({ stores, numbers, tokens, ended }: Simulation): Promise<readonly Finding[]> {
   const wrong = { numbers: numbers.size - new Set(numbers.values()).size, devices: 0, tokens: 0 };
   for (const store of stores)
-    await eachOf(numbers, { atOnce: AT_ONCE }, async ([member, given]) => {
+    await forEachConcurrent(numbers, { atOnce: CONCURRENCY }, async ([member, given]) => {
       const { fate, person, account } = member;
-      const { number, devices } = await belongingsOf(account, store);
+      const { number, devices } = await readUserResources(account, store);
       if (number !== given) wrong.numbers += 1;
       if (fate === 'comes often' ? devices !== 1 : fate === 'signs out' && ended.includes(member) && devices > 0)
         wrong.devices += 1;
-      const looker = { ...person, region: { ...person.region, store } };
-      if (await withRetries(() => isTokenUsable(looker, 'keyFetchToken', tokens.get(member) ?? ''))) wrong.tokens += 1;
+      const reader = { ...person, region: { ...person.region, store } };
+      if (await withRetries(() => isTokenUsable(reader, 'keyFetchToken', tokens.get(member) ?? ''))) wrong.tokens += 1;
     });
   return [
-    none(`storage node uids that were lost or duplicated, out of ${numbers.size}`, wrong.numbers),
-    none('active devices that were lost, and signed-out devices that are still listed', wrong.devices),
-    none('used tokens that can be used again', wrong.tokens),
+    expectZero(`storage node uids that were lost or duplicated, out of ${numbers.size}`, wrong.numbers),
+    expectZero('active devices that were lost, and signed-out devices that are still listed', wrong.devices),
+    expectZero('used tokens that can be used again', wrong.tokens),
   ];
 }

@@ -4,18 +4,18 @@
  */
 
 import { dataCentresClause } from '../../../app/operator/cluster/replication.ts';
-import { eachOf } from '../../../app/platform/each-of.ts';
+import { forEachConcurrent } from '../../../app/platform/each-of.ts';
 import { catchUnavailable } from '../../../app/storage/cassandra/decision.ts';
-import { forgetEndedAccount } from '../../../app/storage/cassandra/ended-accounts.ts';
-import { ENDED_ACCOUNT_SECONDS } from '../../../app/storage/cassandra/lifetimes.ts';
-import { hintsDelivered, type ProofEnvironment } from '../environment/environment.ts';
+import { purgeDeletedAccount } from '../../../app/storage/cassandra/ended-accounts.ts';
+import { DELETED_ACCOUNT_SECONDS } from '../../../app/storage/cassandra/lifetimes.ts';
+import { hintsDelivered, type ScenarioEnvironment } from '../environment/environment.ts';
 import type { Operator } from '../environment/operator.ts';
 import { LONGEST_MS, shortenGrace } from '../environment/short-clocks.ts';
 import type { Operation } from '../history/history.ts';
-import { type Finding, none, type ProofContext, type ProofRow, scaled } from '../proof-row.ts';
-import { comeBack, compact, forgetHints, keepHints, standAside, untilUnreachable } from '../ring/management.ts';
-import type { RingNode } from '../ring/plan.ts';
-import type { Ring } from '../ring/ring.ts';
+import { expectZero, type Finding, type Scenario, type ScenarioContext, scaled } from '../proof-row.ts';
+import { bringOnline, compact, disableHints, enableHints, takeOffline, untilUnreachable } from '../ring/management.ts';
+import type { TestNode } from '../ring/plan.ts';
+import type { TestCluster } from '../ring/ring.ts';
 import { changeSchema } from '../ring/schema.ts';
 import { readFinalState } from '../workload/final-state.ts';
 import { createRandom } from '../workload/random.ts';
@@ -26,16 +26,16 @@ import {
   endSession,
   openSession,
   openToken,
-  type Person,
+  type SimulatedUser,
   setPassword,
   takeToken,
 } from '../workload/steps.ts';
-import { machineClock, type Testbed } from '../workload/testbed.ts';
-import { answered, findingsOf } from './history-row.ts';
+import { realClock, type Testbed } from '../workload/testbed.ts';
+import { findingsOf, progressFindings } from './history-row.ts';
 
 const ACCOUNTS = 500;
-const AT_ONCE = 8;
-const READS_AT_ONCE = 16;
+const CONCURRENCY = 8;
+const READ_CONCURRENCY = 16;
 const GRACE_SECONDS = 1;
 const LAG_MS_MAX = 30_000;
 const KEYSPACES = ['picl', 'picl_claims'];
@@ -46,7 +46,7 @@ const KEYSPACES = ['picl', 'picl_claims'];
 const CONTROL = 'prove_control';
 const CONTROL_ROWS = 50;
 
-export const zombie: ProofRow = {
+export const zombie: Scenario = {
   name: 'zombie',
   bar: 0,
   run: async (context) => {
@@ -56,47 +56,49 @@ export const zombie: ProofRow = {
     const operator = environment.operatorIn(regions[0]);
     const testbed = await environment.testbed(random);
     const accounts = scaled(ACCOUNTS, scale, { atLeast: 16 });
-    const people = populate(testbed, { accounts, name: runName, shortClocks: environment.shortClocks });
+    const users = populate(testbed, { accounts, name: runName, shortClocks: environment.shortClocks });
     const control = await makeControl(ring, operator);
     progress('creating accounts, sessions and tokens');
-    await people.begin();
+    await users.begin();
 
     // Every replica must have the rows first; otherwise there would be nothing to resurrect.
     await hintsDelivered(ring, progress);
     // Stop one node per region, so that a quorum in either region can include a stale replica.
-    const sleepers = regions.map((region) => random.pick(ring.nodes.filter(({ dataCentre }) => dataCentre === region)));
-    const awake = ring.nodes.filter((node) => !sleepers.includes(node));
-    await Promise.all(sleepers.map((node) => ring.stop(node)));
+    const staleNodes = regions.map((region) =>
+      random.pick(ring.nodes.filter(({ dataCentre }) => dataCentre === region)),
+    );
+    const awake = ring.nodes.filter((node) => !staleNodes.includes(node));
+    await Promise.all(staleNodes.map((node) => ring.stop(node)));
     const graces = await shortenGrace(operator, GRACE_SECONDS);
-    let forgottenEarly = 0;
+    let purgedEarly = 0;
     try {
-      await Promise.all(awake.map(forgetHints));
+      await Promise.all(awake.map(disableHints));
       progress('deleting and revoking while two nodes are down');
-      await people.end();
+      await users.end();
       await control.end();
-      forgottenEarly = await people.forget();
-      await Promise.all(awake.map(forgetHints));
-      await machineClock.pause(2000 * GRACE_SECONDS + LONGEST_MS);
+      purgedEarly = await users.forget();
+      await Promise.all(awake.map(disableHints));
+      await realClock.pause(2000 * GRACE_SECONDS + LONGEST_MS);
       for (const keyspace of [...KEYSPACES, CONTROL]) {
         progress(`purging tombstones in ${keyspace}`);
         await Promise.all(awake.map((node) => compact(node, keyspace)));
       }
     } finally {
       await graces.restore();
-      await Promise.all(awake.map(keepHints));
+      await Promise.all(awake.map(enableHints));
     }
     progress('restarting the stale nodes');
-    await Promise.all(sleepers.map((node) => ring.start(node)));
-    await ring.together();
+    await Promise.all(staleNodes.map((node) => ring.start(node)));
+    await ring.waitUntilAllUp();
 
-    const read = await readWithSleepers(context, { testbed, awake, operations: people.operations });
+    const read = await readWithStaleNodes(context, { testbed, awake, operations: users.operations });
     progress('purging deleted accounts');
-    const forgotten = await people.forget();
+    const purged = await users.forget();
     const findings = [
       ...read,
-      ...(await readEnd(testbed, { operations: people.operations, when: 'after deleted accounts were purged' })),
-      none('deleted accounts that were purged while a replica had missed the deletion', forgottenEarly),
-      none('deleted accounts that were not purged once all replicas were up', people.deleted().length - forgotten),
+      ...(await checkFinalState(testbed, { operations: users.operations, when: 'after deleted accounts were purged' })),
+      expectZero('deleted accounts that were purged while a replica had missed the deletion', purgedEarly),
+      expectZero('deleted accounts that were not purged once all replicas were up', users.deleted().length - purged),
     ];
     const returned = await control.returned();
     await control.drop();
@@ -104,7 +106,7 @@ export const zombie: ProofRow = {
     return {
       tried: `${accounts} accounts with sessions and tokens, deleted or revoked while one node per region was down past hints, tombstone grace and TTLs; read with and without the third node`,
       findings: [
-        ...answered(people.operations),
+        ...progressFindings(users.operations),
         ...findings,
         {
           kind: 'safety',
@@ -115,13 +117,13 @@ export const zombie: ProofRow = {
       ],
       value: broken,
       unit: 'returned',
-      limit: people.operations.length,
-      details: { sleepers: sleepers.map(({ name }) => name), graces: graces.before },
+      limit: users.operations.length,
+      details: { sleepers: staleNodes.map(({ name }) => name), graces: graces.before },
     };
   },
 };
 
-interface PopulateOptions extends Pick<ProofEnvironment, 'shortClocks'> {
+interface PopulateOptions extends Pick<ScenarioEnvironment, 'shortClocks'> {
   readonly accounts: number;
   readonly name: string;
 }
@@ -132,7 +134,12 @@ interface PopulateOptions extends Pick<ProofEnvironment, 'shortClocks'> {
  */
 function populate(testbed: Testbed, { accounts, name, shortClocks }: PopulateOptions) {
   const recorder = createRecorder(testbed.clock, name);
-  const lives: { person: Person; account: Parameters<typeof openSession>[1]; sessions: string[]; token: string }[] = [];
+  const lives: {
+    person: SimulatedUser;
+    account: Parameters<typeof openSession>[1];
+    sessions: string[];
+    token: string;
+  }[] = [];
   const kind = 'keyFetchToken';
   const deleted = () => lives.filter((_life, number) => number % 4 === 0);
   return {
@@ -140,19 +147,19 @@ function populate(testbed: Testbed, { accounts, name, shortClocks }: PopulateOpt
     deleted,
     /** Purges the deleted accounts, as the janitor does after the backup retention. @returns how many were purged. */
     forget: async () => {
-      const now = Date.now() + 2000 * ENDED_ACCOUNT_SECONDS;
+      const now = Date.now() + 2000 * DELETED_ACCOUNT_SECONDS;
       let gone = 0;
-      await eachOf(deleted(), { atOnce: AT_ONCE }, async ({ person, account: { normalizedEmail } }) => {
+      await forEachConcurrent(deleted(), { atOnce: CONCURRENCY }, async ({ person, account: { normalizedEmail } }) => {
         const { client } = await shortClocks(person.region.name);
         // Fails while a replica is down.
-        if ((await catchUnavailable(forgetEndedAccount(client, { normalizedEmail, now }))) === true) gone += 1;
+        if ((await catchUnavailable(purgeDeletedAccount(client, { normalizedEmail, now }))) === true) gone += 1;
       });
       return gone;
     },
     begin: () =>
-      eachOf(Array(accounts).keys(), { atOnce: AT_ONCE }, async (number) => {
+      forEachConcurrent(Array(accounts).keys(), { atOnce: CONCURRENCY }, async (number) => {
         const email = `${name}-${number}@example.org`;
-        const person: Person = {
+        const person: SimulatedUser = {
           region: testbed.random.pick(testbed.regions),
           recorder,
           testbed,
@@ -163,45 +170,49 @@ function populate(testbed: Testbed, { accounts, name, shortClocks }: PopulateOpt
         lives.push({ person, account, sessions, token: await openToken(person, account, kind) });
       }),
     end: async () => {
-      await eachOf(lives.entries(), { atOnce: AT_ONCE }, async ([number, { person, account, sessions, token }]) => {
-        // Delete with scaled TTLs, which expire before the stale nodes return. Only accounts need this: sessions and
-        // tokens expire before their revocation markers.
-        const { store } = await shortClocks(person.region.name);
-        if (number % 4 === 0) await deleteAccount({ ...person, region: { ...person.region, store } }, account);
-        if (number % 4 === 1) await setPassword(person, account);
-        if (number % 4 !== 2) return;
-        for (const storedId of sessions) await endSession(person, storedId);
-        await takeToken(person, kind, token);
-      });
+      await forEachConcurrent(
+        lives.entries(),
+        { atOnce: CONCURRENCY },
+        async ([number, { person, account, sessions, token }]) => {
+          // Delete with scaled TTLs, which expire before the stale nodes return. Only accounts need this: sessions and
+          // tokens expire before their revocation markers.
+          const { store } = await shortClocks(person.region.name);
+          if (number % 4 === 0) await deleteAccount({ ...person, region: { ...person.region, store } }, account);
+          if (number % 4 === 1) await setPassword(person, account);
+          if (number % 4 !== 2) return;
+          for (const storedId of sessions) await endSession(person, storedId);
+          await takeToken(person, kind, token);
+        },
+      );
     },
   };
 }
 
 /** Reads everything twice: while every quorum must include a stale node, and with all nodes up. */
-async function readWithSleepers(
-  { environment: { ring, regions }, progress }: ProofContext,
-  { testbed, awake, operations }: { testbed: Testbed; awake: readonly RingNode[]; operations: readonly Operation[] },
+async function readWithStaleNodes(
+  { environment: { ring, regions }, progress }: ScenarioContext,
+  { testbed, awake, operations }: { testbed: Testbed; awake: readonly TestNode[]; operations: readonly Operation[] },
 ): Promise<readonly Finding[]> {
   const third = regions.flatMap((region) => awake.filter(({ dataCentre }) => dataCentre === region).slice(0, 1));
   const read = (when: string) => {
     progress(`reading all data ${when}`);
-    return readEnd(testbed, { operations, when });
+    return checkFinalState(testbed, { operations, when });
   };
   const readAlone = async () => {
-    await Promise.all(third.map(standAside));
+    await Promise.all(third.map(takeOffline));
     await untilUnreachable(third, { by: ring.nodes.filter((node) => !third.includes(node)) });
     return read('with one other node in each region');
   };
-  const alone = await readAlone().finally(() => Promise.all(third.map(comeBack)));
-  await ring.together();
+  const alone = await readAlone().finally(() => Promise.all(third.map(bringOnline)));
+  await ring.waitUntilAllUp();
   return [...alone, ...(await read('with all nodes'))];
 }
 
-async function readEnd(
+async function checkFinalState(
   testbed: Testbed,
   { operations, when }: { readonly operations: readonly Operation[]; readonly when: string },
 ): Promise<readonly Finding[]> {
-  const final = await readFinalState(testbed, { operations, atOnce: READS_AT_ONCE });
+  const final = await readFinalState(testbed, { operations, atOnce: READ_CONCURRENCY });
   const { findings } = findingsOf(
     { operations, final, lagMsMax: LAG_MS_MAX },
     {
@@ -213,7 +224,7 @@ async function readEnd(
 }
 
 /** Creates the control rows. */
-async function makeControl(ring: Ring, operator: Operator) {
+async function makeControl(ring: TestCluster, operator: Operator) {
   const replicas = ring.description.regions.map(({ name, replicationFactor }) => [name, replicationFactor] as const);
   await changeSchema(ring.description, [
     `CREATE KEYSPACE IF NOT EXISTS ${CONTROL} WITH replication = ${dataCentresClause(Object.fromEntries(replicas))}`,

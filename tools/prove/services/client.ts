@@ -6,19 +6,19 @@ import { AccountsError, NetworkError } from '../../../app/client/errors.ts';
 import { deriveCredentials } from '../../../app/client/onepw.ts';
 import { createTransport } from '../../../app/client/transport.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
-import { machineClock } from '../workload/testbed.ts';
+import { realClock } from '../workload/testbed.ts';
 import type { Services } from './services.ts';
 import { PUBLIC_URL } from './settings.ts';
 
-const REQUEST_MS_MAX = 15_000;
+const REQUEST_TIMEOUT_MS = 15_000;
 const ERRNO_UNAVAILABLE = 201;
 const ERRNO_EXISTS = 101;
 
 /** The outcome of a request. `unavailable` is a 503, and `unreachable` is no response. */
-export type Ending = 'served' | 'refused' | 'unavailable' | 'unreachable';
+export type RequestOutcome = 'served' | 'refused' | 'unavailable' | 'unreachable';
 
-export interface Answered<Value> {
-  readonly ending: Ending;
+export interface RequestResult<Value> {
+  readonly ending: RequestOutcome;
   /** The errno of an error response. */
   readonly errno: number | undefined;
   readonly value: Value | undefined;
@@ -38,7 +38,7 @@ export function clientOf(urlNow: () => string): AccountsClient {
     url: PUBLIC_URL,
     fetch: (input, init) => fetch(String(input).replace(PUBLIC_URL, urlNow()), init),
     retriesMax: 0,
-    timeoutMs: REQUEST_MS_MAX,
+    timeoutMs: REQUEST_TIMEOUT_MS,
   });
 }
 
@@ -54,32 +54,32 @@ export async function beginPasswordChange(
     fetch,
     now: Date.now,
     random: randomBytes,
-    timeoutMs: REQUEST_MS_MAX,
+    timeoutMs: REQUEST_TIMEOUT_MS,
     retriesMax: 0,
     retryAfterMsMax: 0,
-    pause: machineClock.pause,
+    pause: realClock.pause,
     language: undefined,
   });
   await transport.send({ method: 'POST', path: '/v1/password/change/start', body: { email, oldAuthPW: authPW } });
 }
 
-export async function answerTo<Value>(ask: () => Promise<Value>): Promise<Answered<Value>> {
-  const askedAt = machineClock.now();
-  const answered = (ending: Ending, rest: { value?: Value; errno?: number } = {}): Answered<Value> => ({
+export async function observeRequest<Value>(send: () => Promise<Value>): Promise<RequestResult<Value>> {
+  const askedAt = realClock.now();
+  const toResult = (ending: RequestOutcome, rest: { value?: Value; errno?: number } = {}): RequestResult<Value> => ({
     ending,
     errno: rest.errno,
     value: rest.value,
-    ms: machineClock.now() - askedAt,
+    ms: realClock.now() - askedAt,
     askedAt,
   });
   try {
-    return answered('served', { value: await ask() });
+    return toResult('served', { value: await send() });
   } catch (error) {
-    if (error instanceof NetworkError) return answered('unreachable');
-    if (error instanceof StoreUnavailable) return answered('unavailable');
+    if (error instanceof NetworkError) return toResult('unreachable');
+    if (error instanceof StoreUnavailable) return toResult('unavailable');
     if (!(error instanceof AccountsError)) throw error;
     const { errno } = error;
-    return answered(errno === ERRNO_UNAVAILABLE ? 'unavailable' : 'refused', { errno });
+    return toResult(errno === ERRNO_UNAVAILABLE ? 'unavailable' : 'refused', { errno });
   }
 }
 
@@ -89,19 +89,19 @@ export async function answerTo<Value>(ask: () => Promise<Value>): Promise<Answer
  * in its place.
  */
 export async function retryRequest<Value>(
-  ask: () => Promise<Value>,
+  send: () => Promise<Value>,
   repeated?: { readonly errno: number; readonly instead: () => Promise<Value> },
 ): Promise<Value> {
-  const deadline = machineClock.now() + 60_000;
+  const deadline = realClock.now() + 60_000;
   for (let attempt = 1; ; attempt += 1) {
     try {
-      return await ask();
+      return await send();
     } catch (error) {
       const errno = error instanceof AccountsError ? error.errno : undefined;
       if (repeated !== undefined && attempt > 1 && errno === repeated.errno) return retryRequest(repeated.instead);
-      const mayPass = error instanceof NetworkError || errno === ERRNO_UNAVAILABLE;
-      if (!mayPass || machineClock.now() > deadline) throw error;
-      await machineClock.pause(250);
+      const isTransient = error instanceof NetworkError || errno === ERRNO_UNAVAILABLE;
+      if (!isTransient || realClock.now() > deadline) throw error;
+      await realClock.pause(250);
     }
   }
 }

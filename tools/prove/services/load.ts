@@ -3,7 +3,7 @@
 import { storedTokenId } from '../../../app/accounts/sealing.ts';
 import type { AccountsClient, BrowserIdPublicKey } from '../../../app/client/client.ts';
 import { deriveTokenKeys } from '../../../app/client/onepw.ts';
-import { type Answered, answerTo, clientOf, retryAccountRequest } from './client.ts';
+import { clientOf, observeRequest, type RequestResult, retryAccountRequest } from './client.ts';
 import { PASSWORD } from './material.ts';
 import type { Services } from './services.ts';
 
@@ -18,7 +18,7 @@ const HOUR_MS = 3_600_000;
 /** The request mix, per ten requests. */
 const KINDS = [...Array<'poll'>(7).fill('poll'), ...Array<'login'>(2).fill('login'), 'sign'] as const;
 
-interface LoadAnswer extends Omit<Answered<unknown>, 'value'> {
+interface LoadResult extends Omit<RequestResult<unknown>, 'value'> {
   readonly kind: (typeof KINDS)[number];
   /** The client's home region, and the region that received the request. */
   readonly home: string;
@@ -26,13 +26,13 @@ interface LoadAnswer extends Omit<Answered<unknown>, 'value'> {
 }
 
 export interface Load {
-  readonly answers: readonly LoadAnswer[];
+  readonly answers: readonly LoadResult[];
   /** The sessions that logins created. */
   readonly opened: readonly { readonly storedId: string; readonly region: string; readonly at: number }[];
   stop(): Promise<void>;
 }
 
-interface Member {
+interface LoadUser {
   readonly home: string;
   asked: string;
   readonly email: string;
@@ -47,36 +47,38 @@ export async function startLoad(
   services: Services,
   { regions, name, elsewhere }: { regions: readonly string[]; name: string; elsewhere?: (region: string) => string },
 ): Promise<Load> {
-  const answers: LoadAnswer[] = [];
+  const answers: LoadResult[] = [];
   const opened: { storedId: string; region: string; at: number }[] = [];
-  const members = await Promise.all(
+  const users = await Promise.all(
     regions.flatMap((home) =>
-      Array.from({ length: CLIENTS_PER_REGION }, (_, number) => join(services, home, `${name}-${home}-${number}`)),
+      Array.from({ length: CLIENTS_PER_REGION }, (_, number) =>
+        createUser(services, home, `${name}-${home}-${number}`),
+      ),
     ),
   );
   let inFlight = 0;
-  const ask = async (member: Member, kind: LoadAnswer['kind']) => {
+  const send = async (user: LoadUser, kind: LoadResult['kind']) => {
     inFlight += 1;
-    const { asked, home } = member;
-    const { value, ...answered } = await answerTo(() => request(member, kind));
+    const { asked, home } = user;
+    const { value, ...result } = await observeRequest(() => request(user, kind));
     inFlight -= 1;
-    answers.push({ ...answered, kind, home, asked });
+    answers.push({ ...result, kind, home, asked });
     if (typeof value === 'object')
-      opened.push({ storedId: storedIdOf('sessionToken', value.sessionToken), region: asked, at: answered.askedAt });
-    const isAway = answered.ending === 'unavailable' || answered.ending === 'unreachable';
+      opened.push({ storedId: storedIdOf('sessionToken', value.sessionToken), region: asked, at: result.askedAt });
+    const isDown = result.ending === 'unavailable' || result.ending === 'unreachable';
     // Fail over only once, even if several pending requests fail.
-    if (isAway && elsewhere !== undefined && member.asked === asked) member.asked = elsewhere(asked);
+    if (isDown && elsewhere !== undefined && user.asked === asked) user.asked = elsewhere(asked);
   };
-  const going = new Set<Promise<void>>();
-  let turn = 0;
+  const pending = new Set<Promise<void>>();
+  let tick = 0;
   const timer = setInterval(
     () => {
-      const member = members[turn % members.length];
-      const kind = KINDS[Math.floor(turn / members.length) % KINDS.length];
-      turn += 1;
-      if (member === undefined || kind === undefined || inFlight >= IN_FLIGHT_MAX) return;
-      const asking = ask(member, kind).finally(() => going.delete(asking));
-      going.add(asking);
+      const user = users[tick % users.length];
+      const kind = KINDS[Math.floor(tick / users.length) % KINDS.length];
+      tick += 1;
+      if (user === undefined || kind === undefined || inFlight >= IN_FLIGHT_MAX) return;
+      const sending = send(user, kind).finally(() => pending.delete(sending));
+      pending.add(sending);
     },
     1000 / (REQUESTS_PER_SECOND * regions.length),
   );
@@ -85,20 +87,20 @@ export async function startLoad(
     opened,
     stop: async () => {
       clearInterval(timer);
-      await Promise.all(going);
+      await Promise.all(pending);
     },
   };
 }
 
-async function join(services: Services, home: string, name: string): Promise<Member> {
+async function createUser(services: Services, home: string, name: string): Promise<LoadUser> {
   const email = `${name}@example.org`;
-  const member = { home, asked: home };
-  const client = clientOf(() => services.urlOf(member.asked));
+  const user = { home, asked: home };
+  const client = clientOf(() => services.urlOf(user.asked));
   const { sessionToken } = await retryAccountRequest(client, { email, password: PASSWORD, preVerified: true });
-  return Object.assign(member, { email, sessionToken, client });
+  return Object.assign(user, { email, sessionToken, client });
 }
 
-function request({ client, email, sessionToken }: Member, kind: LoadAnswer['kind']) {
+function request({ client, email, sessionToken }: LoadUser, kind: LoadResult['kind']) {
   switch (kind) {
     case 'poll':
       return client.emailStatus(sessionToken).then(() => undefined);
@@ -114,7 +116,7 @@ export function storedIdOf(kind: 'sessionToken' | 'keyFetchToken', token: string
   return storedTokenId(deriveTokenKeys(kind, token).id);
 }
 
-export interface LoadShare {
+export interface LoadSummary {
   readonly asked: number;
   readonly failed: number;
   /** Counts of failed requests by outcome. */
@@ -123,7 +125,11 @@ export interface LoadShare {
 }
 
 /** Summarizes the requests that started within an interval. */
-export function shareOf({ answers }: Load, { from, to }: { from: number; to: number }, home?: string): LoadShare {
+export function summarizeLoad(
+  { answers }: Load,
+  { from, to }: { from: number; to: number },
+  home?: string,
+): LoadSummary {
   const within = answers.filter(
     (one) => one.askedAt >= from && one.askedAt < to && (home === undefined || one.home === home),
   );

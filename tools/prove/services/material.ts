@@ -12,7 +12,7 @@ const ERRNO_INVALID_TOKEN = 110;
 const ERRNO_LOCKED = 121;
 
 /** Accounts, tokens and codes. Operations that consume one each have their own. */
-export interface Material {
+export interface MatrixFixtures {
   /** Makes the emails of this fixture set unique. */
   readonly key: string;
   readonly steady: Account;
@@ -39,11 +39,11 @@ interface Account {
 }
 
 /** Creates all fixtures through one region's services. */
-export async function makeMaterial(
+export async function createMatrixFixtures(
   services: Pick<Services, 'mailUrl'>,
   client: AccountsClient,
   key: string,
-): Promise<Material> {
+): Promise<MatrixFixtures> {
   const account = (name: string) => makeAccount(client, `${name}-${key}@example.org`);
   const [steady, unverified, changing, forgetful, resetting, doomed, lockable, locked, outdated, guesser] =
     await Promise.all([
@@ -63,10 +63,10 @@ export async function makeMaterial(
   const [spare, signedOut, forgotten, accountResetToken, unlockCode, guessable] = await Promise.all([
     login(steady, true),
     login(steady),
-    mailForgotten(services, client, forgetful.email),
+    requestForgotCode(services, client, forgetful.email),
     // A failed request may have consumed the code, so each retry requests a new one.
     retryRequest(async () => {
-      const { forgotToken, code } = await mailForgotten(services, client, resetting.email);
+      const { forgotToken, code } = await requestForgotCode(services, client, resetting.email);
       return client.verifyForgotCode(forgotToken, code);
     }),
     lock(services, client, locked),
@@ -106,13 +106,13 @@ export async function makeAccount(client: AccountsClient, email: string): Promis
 
 export async function makeUnverified({ mailUrl }: Pick<Services, 'mailUrl'>, client: AccountsClient, email: string) {
   const { uid, sessionToken } = await retryAccountRequest(client, { email, password: PASSWORD });
-  const mail = await mailThatNames(uid, { mailUrl, email });
+  const mail = await waitForMailContaining(uid, { mailUrl, email });
   return { email, uid, sessionToken, code: mail.headers['x-verify-code'] ?? '' };
 }
 
-export async function mailForgotten({ mailUrl }: Pick<Services, 'mailUrl'>, client: AccountsClient, email: string) {
+export async function requestForgotCode({ mailUrl }: Pick<Services, 'mailUrl'>, client: AccountsClient, email: string) {
   const { passwordForgotToken } = await retryRequest(() => client.sendForgotCode(email));
-  const mail = await mailThatNames(passwordForgotToken, { mailUrl, email });
+  const mail = await waitForMailContaining(passwordForgotToken, { mailUrl, email });
   return { forgotToken: passwordForgotToken, code: mail.headers['x-recovery-code'] ?? '' };
 }
 
@@ -133,7 +133,7 @@ async function lock(
 /**
  * Waits for the email whose link contains an id or token. Retried requests may have sent other emails, in any order.
  */
-async function mailThatNames(
+async function waitForMailContaining(
   id: string,
   { mailUrl, email }: { mailUrl: string; email: string },
 ): Promise<ReceivedMail> {

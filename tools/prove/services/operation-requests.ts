@@ -4,11 +4,11 @@ import { randomBytes } from 'node:crypto';
 import type { AccountsClient, BrowserIdPublicKey } from '../../../app/client/client.ts';
 import type { AccountStore } from '../../../app/storage/ports.ts';
 import type { OperationName } from '../cases.ts';
-import { type Material, PASSWORD } from './material.ts';
+import { type MatrixFixtures, PASSWORD } from './material.ts';
 
-interface RequestParts {
+interface RequestDeps {
   readonly client: AccountsClient;
-  readonly material: Material;
+  readonly material: MatrixFixtures;
   /** A dbwriter store, for operations that have no route. */
   readonly store: AccountStore;
   /** Starts a password change without finishing it. */
@@ -17,7 +17,7 @@ interface RequestParts {
   readonly startStore: () => Promise<void>;
 }
 
-type OperationRequest = (parts: RequestParts) => Promise<unknown>;
+type OperationRequest = (deps: RequestDeps) => Promise<unknown>;
 
 /** A dummy key of realistic length. */
 const PUBLIC_KEY: BrowserIdPublicKey = { algorithm: 'RS', n: '1'.repeat(617), e: '65537' };
@@ -91,7 +91,7 @@ export const OPERATION_REQUESTS: Readonly<Record<OperationName, OperationRequest
 };
 
 /** Returns the email for the sign-up operation. */
-export function newEmail({ key }: Material): string {
+export function newEmail({ key }: MatrixFixtures): string {
   return `new-${key}@example.org`;
 }
 

@@ -8,9 +8,9 @@ import { setTimeout as wait } from 'node:timers/promises';
 
 const ROOT = process.cwd();
 /** Connecting to the store is slow on a loaded host. */
-const READY_MS_MAX = 180_000;
-const ASK_EVERY_MS = 50;
-const STOP_MS_MAX = 32_000;
+const READY_TIMEOUT_MS = 180_000;
+const POLL_MS = 50;
+const STOP_TIMEOUT_MS = 32_000;
 
 export interface ServiceProcess {
   /** Starts the process unless it is running, and waits until it is healthy. */
@@ -33,12 +33,12 @@ interface ServiceProcessOptions {
 export function serviceProcess({ program, settings, probeUrl, log }: ServiceProcessOptions): ServiceProcess {
   let child: ChildProcess | undefined;
   const isRunning = () => child !== undefined && child.exitCode === null && child.signalCode === null;
-  const end = async (signal: NodeJS.Signals) => {
+  const terminate = async (signal: NodeJS.Signals) => {
     const running = child;
     if (running === undefined || !isRunning()) return;
     const ended = once(running, 'exit');
     running.kill(signal);
-    const timer = setTimeout(() => running.kill('SIGKILL'), STOP_MS_MAX);
+    const timer = setTimeout(() => running.kill('SIGKILL'), STOP_TIMEOUT_MS);
     await ended.finally(() => clearTimeout(timer));
   };
   return {
@@ -53,14 +53,14 @@ export function serviceProcess({ program, settings, probeUrl, log }: ServiceProc
         execArgv: ['--disable-warning=ExperimentalWarning'],
         stdio: ['ignore', log, log, 'ipc'],
       });
-      const deadline = Date.now() + READY_MS_MAX;
+      const deadline = Date.now() + READY_TIMEOUT_MS;
       while ((await statusOf(probeUrl)) !== 200) {
         if (!isRunning() || Date.now() > deadline) throw new Error(`${program} did not become ready`);
-        await wait(ASK_EVERY_MS);
+        await wait(POLL_MS);
       }
     },
-    kill: () => end('SIGKILL'),
-    stop: () => end('SIGTERM'),
+    kill: () => terminate('SIGKILL'),
+    stop: () => terminate('SIGTERM'),
   };
 }
 

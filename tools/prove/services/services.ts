@@ -11,7 +11,7 @@ import { openDataFolder } from '../../../app/box/data-folder.ts';
 import { findPorts } from '../../../app/box/ports.ts';
 import type { Role } from '../../../app/box/roles.ts';
 import { buildPages } from '../../pages.ts';
-import type { Ring } from '../ring/ring.ts';
+import type { TestCluster } from '../ring/ring.ts';
 import { type ServiceProcess, serviceProcess } from './process.ts';
 import { planRegion } from './settings.ts';
 
@@ -37,7 +37,7 @@ const PROGRAMS: Readonly<Record<Role['name'], string>> = {
   syncstorage: 'app/syncstorage/main.ts',
 };
 
-export async function startServices(ring: Ring, regions: readonly string[]): Promise<Services> {
+export async function startServices(ring: TestCluster, regions: readonly string[]): Promise<Services> {
   const folder = await mkdtemp(join(tmpdir(), 'picl-idp-prove-'));
   const data = await openDataFolder(join(folder, 'data'));
   buildPages({ root: ROOT, folder: join(folder, 'pages') });

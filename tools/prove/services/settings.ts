@@ -4,7 +4,7 @@ import type { DataFolder } from '../../../app/box/data-folder.ts';
 import { readBox } from '../../../app/box/options.ts';
 import { type BoxPorts, planBox, type Role } from '../../../app/box/roles.ts';
 import { ACCOUNTS_HOST } from '../ring/plan.ts';
-import type { Ring } from '../ring/ring.ts';
+import type { TestCluster } from '../ring/ring.ts';
 
 /** All regions share one public URL, because the Hawk MAC covers the host. */
 export const PUBLIC_URL = `http://${ACCOUNTS_HOST}`;
@@ -12,7 +12,7 @@ export const PUBLIC_URL = `http://${ACCOUNTS_HOST}`;
 /** Overrides of the box's settings. */
 const ownSettings = (
   region: string,
-  { description }: Ring,
+  { description }: TestCluster,
 ): Readonly<Partial<Record<Role['name'], Role['settings']>>> => ({
   dbwriter: {
     DBWRITER_REGION: region,
@@ -27,8 +27,8 @@ const ownSettings = (
   },
 });
 
-interface RegionParts {
-  readonly ring: Ring;
+interface RegionOptions {
+  readonly ring: TestCluster;
   readonly region: string;
   readonly ports: BoxPorts;
   readonly data: DataFolder;
@@ -36,10 +36,10 @@ interface RegionParts {
   readonly folder: string;
 }
 
-export function planRegion({ ring, region, folder, ...parts }: RegionParts): readonly Role[] {
+export function planRegion({ ring, region, folder, ...options }: RegionOptions): readonly Role[] {
   const parameters = ['--data', folder, '--public-url', PUBLIC_URL, '--processes', '1'];
   const box = readBox({ parameters, environment: {} });
-  const { roles } = planBox(box, { ...parts, release: folder, ring: ring.access(region) });
+  const { roles } = planBox(box, { ...options, release: folder, ring: ring.access(region) });
   const own = ownSettings(region, ring);
   // No scenario calls the token server.
   return roles

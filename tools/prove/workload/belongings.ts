@@ -2,14 +2,14 @@
 
 import { SYNC_SERVICE as service } from '../../../app/assignments/services.ts';
 import type { Store } from '../../../app/storage/open.ts';
-import type { Member } from './cohort.ts';
+import type { CohortUser } from './cohort.ts';
 import { withRetries } from './with-retries.ts';
 
 const NODE = 'https://years.example';
 
 /** @returns the user's uid on the storage node. */
-export async function giveBelongings(
-  { account: { uid, generation }, session }: Member,
+export async function createUserResources(
+  { account: { uid, generation }, session }: CohortUser,
   store: Store,
 ): Promise<number | undefined> {
   const push = { pushCallback: null, pushPublicKey: null, pushAuthKey: null, availableCommands: null };
@@ -26,10 +26,10 @@ export async function giveBelongings(
   const claims = { generation: BigInt(generation), keysChangedAt: BigInt(generation), clientState: 'aa' };
   await withRetries(() => store.addNode(service, { node: NODE, capacity: 1 }));
   await withRetries(() => store.assignUser({ service, email: uid }, { seen: undefined, claims, node: NODE }));
-  return (await belongingsOf({ uid, normalizedEmail: '' }, store)).number;
+  return (await readUserResources({ uid, normalizedEmail: '' }, store)).number;
 }
 
-export async function belongingsOf(account: Pick<Member['account'], 'uid' | 'normalizedEmail'>, store: Store) {
+export async function readUserResources(account: Pick<CohortUser['account'], 'uid' | 'normalizedEmail'>, store: Store) {
   const { user } = await withRetries(() => store.findUser({ service, email: account.uid }));
   return { number: user?.uid, devices: (await withRetries(() => store.devicesOf(account))).length };
 }

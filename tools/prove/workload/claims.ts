@@ -1,9 +1,9 @@
 /** A workload in which sign-ups for one email race from every region, some of them against a verification. */
 
-import { eachOf } from '../../../app/platform/each-of.ts';
+import { forEachConcurrent } from '../../../app/platform/each-of.ts';
 import type { Operation } from '../history/history.ts';
 import { createRecorder } from './recorder.ts';
-import { createAccount, deleteAccount, type Person, readAccount, verify } from './steps.ts';
+import { createAccount, deleteAccount, readAccount, type SimulatedUser, verify } from './steps.ts';
 import type { Testbed, TestbedRegion } from './testbed.ts';
 
 /** Racers start within this window, which is shorter than an LWT. */
@@ -37,31 +37,34 @@ export async function raceForClaims(
       yield { email: `${name}-${emails}@race.example`, kind, racersPerRegion };
     }
   }
-  await eachOf(nextEmails(), { atOnce }, async ({ email, kind, racersPerRegion }) => {
+  await forEachConcurrent(nextEmails(), { atOnce }, async ({ email, kind, racersPerRegion }) => {
     const racers = testbed.regions.flatMap((region) => Array.from({ length: racersPerRegion }, () => region));
-    const personOf = (region: TestbedRegion, number: number): Person => ({
+    const userOf = (region: TestbedRegion, number: number): SimulatedUser => ({
       region,
       recorder,
       testbed,
       requester: { clientAddress: `${email} ${number}` },
     });
-    await Promise.all(racers.map((region, number) => race(personOf(region, number), { email, kind })));
+    await Promise.all(racers.map((region, number) => race(userOf(region, number), { email, kind })));
   });
   return { operations: recorder.operations, emails, creates };
 }
 
-async function race(person: Person, { email, kind }: { email: string; kind: (typeof KINDS)[number] }): Promise<void> {
-  const { clock, random } = person.testbed;
+async function race(
+  user: SimulatedUser,
+  { email, kind }: { email: string; kind: (typeof KINDS)[number] },
+): Promise<void> {
+  const { clock, random } = user.testbed;
   await clock.pause(random.below(START_SPREAD_MS));
   if (kind === 'free') {
-    await createAccount(person, { email, replacesUid: undefined });
+    await createAccount(user, { email, replacesUid: undefined });
     return;
   }
-  const holder = await readAccount(person, email);
+  const holder = await readAccount(user, email);
   if (holder?.verified === true) return;
-  const { account, outcome } = await createAccount(person, { email, replacesUid: holder?.uid });
+  const { account, outcome } = await createAccount(user, { email, replacesUid: holder?.uid });
   // Continue after an unknown outcome too, because the account may exist.
   if (outcome !== 'ok' && outcome !== 'unknown') return;
-  if (kind === 'verified') await verify(person, account);
-  if (kind === 'deleted') await deleteAccount(person, account);
+  if (kind === 'verified') await verify(user, account);
+  if (kind === 'deleted') await deleteAccount(user, account);
 }

@@ -3,17 +3,25 @@
  * sign out.
  */
 
-import { eachOf } from '../../../app/platform/each-of.ts';
+import { forEachConcurrent } from '../../../app/platform/each-of.ts';
 import type { Recorder } from './recorder.ts';
-import { createAccount, deleteAccount, endSession, openSession, type Person, setPassword, verify } from './steps.ts';
+import {
+  createAccount,
+  deleteAccount,
+  endSession,
+  openSession,
+  type SimulatedUser,
+  setPassword,
+  verify,
+} from './steps.ts';
 import type { Testbed } from './testbed.ts';
 
 const FATES = ['leaves', 'changes password', 'signs out', 'comes often', 'never comes again'] as const;
-const AT_ONCE = 4;
+const CONCURRENCY = 4;
 
-export interface Member {
+export interface CohortUser {
   readonly fate: (typeof FATES)[number];
-  readonly person: Person;
+  readonly person: SimulatedUser;
   readonly account: Parameters<typeof openSession>[1];
   /** The session's stored id. */
   readonly session: string;
@@ -23,10 +31,10 @@ export interface Member {
 export async function makeCohort(
   testbed: Testbed,
   { name, ofEachFate, recorder }: { name: string; ofEachFate: number; recorder: Recorder },
-): Promise<readonly Member[]> {
-  const members: Member[] = [];
+): Promise<readonly CohortUser[]> {
+  const members: CohortUser[] = [];
   const fates = FATES.flatMap((fate) => Array<typeof fate>(ofEachFate).fill(fate));
-  await eachOf(fates.entries(), { atOnce: AT_ONCE }, async ([number, fate]) => {
+  await forEachConcurrent(fates.entries(), { atOnce: CONCURRENCY }, async ([number, fate]) => {
     const email = `${name}-${number}@example.org`;
     const person = {
       region: testbed.random.pick(testbed.regions),
@@ -38,22 +46,22 @@ export async function makeCohort(
     if (outcome !== 'ok') return;
     await verify(person, account);
     const session = await openSession(person, account);
-    const birth = recorder.operations.findLast((one) => 'storedId' in one && one.storedId === session);
-    if (birth?.outcome === 'ok') members.push({ fate, person, account, session });
+    const creation = recorder.operations.findLast((one) => 'storedId' in one && one.storedId === session);
+    if (creation?.outcome === 'ok') members.push({ fate, person, account, session });
   });
   return members;
 }
 
 /** Performs each user's planned action. @returns the users whose session revocation was acknowledged. */
-export async function meetFates(members: readonly Member[]): Promise<readonly Member[]> {
-  const ended: Member[] = [];
-  await eachOf(members, { atOnce: AT_ONCE }, async (member) => {
-    if ((await meetFate(member)) === 'ok') ended.push(member);
+export async function runPlannedActions(members: readonly CohortUser[]): Promise<readonly CohortUser[]> {
+  const ended: CohortUser[] = [];
+  await forEachConcurrent(members, { atOnce: CONCURRENCY }, async (member) => {
+    if ((await runPlannedAction(member)) === 'ok') ended.push(member);
   });
   return ended;
 }
 
-function meetFate({ fate, person, account, session }: Member) {
+function runPlannedAction({ fate, person, account, session }: CohortUser) {
   if (fate === 'leaves') return deleteAccount(person, account);
   if (fate === 'changes password') return setPassword(person, account);
   return fate === 'signs out' ? endSession(person, session) : undefined;

@@ -1,6 +1,6 @@
 /** Reads the final state of a history: every account and token, in every region. */
 
-import { eachOf } from '../../../app/platform/each-of.ts';
+import { forEachConcurrent } from '../../../app/platform/each-of.ts';
 import type {
   FinalAccount,
   FinalState,
@@ -9,8 +9,8 @@ import type {
   SessionCreation,
   TokenCreation,
 } from '../history/history.ts';
-import { opens, seenOf } from './passwords.ts';
-import { type AccountReading, isSessionUsable, isTokenUsable } from './steps.ts';
+import { canLogIn, seenOf } from './passwords.ts';
+import { isSessionUsable, isTokenUsable, type UnrecordedUser } from './steps.ts';
 import type { Testbed, TestbedRegion } from './testbed.ts';
 import { withRetries } from './with-retries.ts';
 
@@ -65,14 +65,14 @@ async function readSubjects(
 ): Promise<FinalState> {
   const accounts: FinalAccount[] = [];
   const tokens: FinalToken[] = [];
-  const looks = testbed.regions.flatMap((region) => subjects.map((subject) => ({ region, subject })));
-  await eachOf(looks, { atOnce }, async ({ region, subject }) => {
-    const look = async () => {
+  const reads = testbed.regions.flatMap((region) => subjects.map((subject) => ({ region, subject })));
+  await forEachConcurrent(reads, { atOnce }, async ({ region, subject }) => {
+    const read = async () => {
       if ('email' in subject) accounts.push(await finalAccount(region, subject.email));
       else tokens.push(await finalToken({ region, testbed }, subject.birth));
     };
-    await withRetries(look, { pause: testbed.clock.pause });
-    onProgress?.(accounts.length + tokens.length, looks.length);
+    await withRetries(read, { pause: testbed.clock.pause });
+    onProgress?.(accounts.length + tokens.length, reads.length);
   });
   return { at: testbed.clock.now(), accounts, tokens };
 }
@@ -98,27 +98,27 @@ function merge(before: FinalState, after: FinalState): FinalState {
 }
 
 async function finalToken(
-  place: Pick<AccountReading, 'region' | 'testbed'>,
+  place: Pick<UnrecordedUser, 'region' | 'testbed'>,
   birth: SessionCreation | TokenCreation,
 ): Promise<FinalToken> {
   const { storedId } = birth;
-  const looker: AccountReading = { ...place, requester: { clientAddress: storedId } };
+  const reader: UnrecordedUser = { ...place, requester: { clientAddress: storedId } };
   const usable =
     birth.kind === 'session-birth'
-      ? await isSessionUsable(looker, storedId)
-      : await isTokenUsable(looker, birth.tokenKind, storedId);
+      ? await isSessionUsable(reader, storedId)
+      : await isTokenUsable(reader, birth.tokenKind, storedId);
   return { region: place.region.name, storedId, usable };
 }
 
 async function finalAccount({ name, store }: TestbedRegion, email: string): Promise<FinalAccount> {
-  const asker = { clientAddress: email };
-  const account = await store.sealedAccountByEmail(email, asker);
-  const found = account === undefined ? undefined : await store.sealedAccountByUid(account.uid, asker);
+  const requester = { clientAddress: email };
+  const account = await store.sealedAccountByEmail(email, requester);
+  const found = account === undefined ? undefined : await store.sealedAccountByUid(account.uid, requester);
   return {
     region: name,
     email,
     seen: seenOf(account),
     inDirectory: found !== undefined,
-    opens: account !== undefined && opens(account),
+    opens: account !== undefined && canLogIn(account),
   };
 }

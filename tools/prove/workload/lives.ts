@@ -3,7 +3,7 @@
  * time in a random region.
  */
 
-import { eachOf } from '../../../app/platform/each-of.ts';
+import { forEachConcurrent } from '../../../app/platform/each-of.ts';
 import type { OneTimeTokenKind, SealedAccountRecord } from '../../../app/storage/records.ts';
 import type { Operation } from '../history/history.ts';
 import { createRecorder } from './recorder.ts';
@@ -13,8 +13,8 @@ import {
   endSession,
   openSession,
   openToken,
-  type Person,
   readAccount,
+  type SimulatedUser,
   setPassword,
   takeToken,
   useSession,
@@ -22,9 +22,9 @@ import {
 } from './steps.ts';
 import type { Testbed } from './testbed.ts';
 
-const PEOPLE_PER_ACCOUNT = 3;
+const CLIENTS_PER_ACCOUNT = 3;
 /** After this many actions the workload moves to a new email, which keeps the linearizability search small. */
-const ACTIONS_PER_PERSON = 40;
+const ACTIONS_PER_CLIENT = 40;
 const BETWEEN_ACTIONS_MS = 40;
 const KINDS: readonly OneTimeTokenKind[] = ['keyFetchToken', 'passwordChangeToken', 'accountResetToken'];
 
@@ -34,7 +34,7 @@ const TAKERS = 3;
 const REMEMBERED = 6;
 
 /** Relative weights of the actions. */
-const SHARES = {
+const WEIGHTS = {
   'set-password': 7,
   verify: 6,
   delete: 2,
@@ -44,86 +44,86 @@ const SHARES = {
   'open-token': 14,
   'take-token': 16,
 } as const;
-type Action = keyof typeof SHARES;
-const ACTIONS = Object.entries(SHARES).flatMap(([action, share]) => Array<Action>(share).fill(action as Action));
+type Action = keyof typeof WEIGHTS;
+const ACTIONS = Object.entries(WEIGHTS).flatMap(([action, share]) => Array<Action>(share).fill(action as Action));
 
 /** State shared by the clients of one account. */
-interface Household {
+interface AccountState {
   readonly email: string;
   readonly sessions: string[];
   readonly tokens: { readonly kind: OneTimeTokenKind; readonly storedId: string }[];
 }
 
 /** Runs the workload. @param options `goesOn` is called before each action, with the number of operations so far. */
-export async function runLives(
+export async function runMixedWorkload(
   testbed: Testbed,
   { accountsAtOnce, name, goesOn }: { accountsAtOnce: number; name: string; goesOn: (operations: number) => boolean },
 ): Promise<readonly Operation[]> {
   const recorder = createRecorder(testbed.clock, name);
   let households = 0;
-  function* nextHouseholds(): Generator<Household> {
+  function* nextHouseholds(): Generator<AccountState> {
     while (goesOn(recorder.operations.length)) {
       households += 1;
       yield { email: `${name}-${households}@life.example`, sessions: [], tokens: [] };
     }
   }
-  await eachOf(nextHouseholds(), { atOnce: accountsAtOnce }, async (household) => {
-    const live = async (member: number) => {
+  await forEachConcurrent(nextHouseholds(), { atOnce: accountsAtOnce }, async (household) => {
+    const runClient = async (member: number) => {
       const requester = { clientAddress: `${household.email} ${member}` };
-      for (let actions = 0; actions < ACTIONS_PER_PERSON && goesOn(recorder.operations.length); actions += 1) {
+      for (let actions = 0; actions < ACTIONS_PER_CLIENT && goesOn(recorder.operations.length); actions += 1) {
         const region = testbed.random.pick(testbed.regions);
         await takeAction({ region, recorder, testbed, requester }, household);
         await testbed.clock.pause(testbed.random.below(2 * BETWEEN_ACTIONS_MS));
       }
     };
-    await Promise.all(Array.from({ length: PEOPLE_PER_ACCOUNT }, (_, member) => live(member)));
+    await Promise.all(Array.from({ length: CLIENTS_PER_ACCOUNT }, (_, member) => runClient(member)));
   });
   return recorder.operations;
 }
 
-async function takeAction(person: Person, household: Household): Promise<void> {
-  const account = await readAccount(person, household.email);
+async function takeAction(user: SimulatedUser, household: AccountState): Promise<void> {
+  const account = await readAccount(user, household.email);
   if (account === undefined) {
-    await createAccount(person, { email: household.email, replacesUid: undefined });
+    await createAccount(user, { email: household.email, replacesUid: undefined });
     return;
   }
-  await takeActionOn(person, { household, account, action: person.testbed.random.pick(ACTIONS) });
+  await takeActionOn(user, { household, account, action: user.testbed.random.pick(ACTIONS) });
 }
 
 async function takeActionOn(
-  person: Person,
-  { household, account, action }: { household: Household; account: SealedAccountRecord; action: Action },
+  user: SimulatedUser,
+  { household, account, action }: { household: AccountState; account: SealedAccountRecord; action: Action },
 ): Promise<void> {
-  const { random } = person.testbed;
+  const { random } = user.testbed;
   const { sessions, tokens } = household;
   switch (action) {
     case 'set-password':
-      await setPassword(person, account);
+      await setPassword(user, account);
       return;
     case 'verify':
-      await verify(person, account);
+      await verify(user, account);
       return;
     case 'delete':
-      await deleteAccount(person, account);
+      await deleteAccount(user, account);
       return;
     case 'open-session':
-      sessions.push(await openSession(person, account));
+      sessions.push(await openSession(user, account));
       return;
     case 'end-session':
-      if (sessions.length > 0) await endSession(person, random.pick(sessions.slice(-REMEMBERED)));
+      if (sessions.length > 0) await endSession(user, random.pick(sessions.slice(-REMEMBERED)));
       return;
     case 'use-session':
-      if (sessions.length > 0) await useSession(person, random.pick(sessions.slice(-REMEMBERED)));
+      if (sessions.length > 0) await useSession(user, random.pick(sessions.slice(-REMEMBERED)));
       return;
     case 'open-token': {
       const kind = random.pick(KINDS);
-      tokens.push({ kind, storedId: await openToken(person, account, kind) });
+      tokens.push({ kind, storedId: await openToken(user, account, kind) });
       return;
     }
     case 'take-token': {
       if (tokens.length === 0) return;
       const { kind, storedId } = random.pick(tokens.slice(-REMEMBERED));
-      await Promise.all(Array.from({ length: TAKERS }, () => takeToken(person, kind, storedId)));
+      await Promise.all(Array.from({ length: TAKERS }, () => takeToken(user, kind, storedId)));
       return;
     }
   }

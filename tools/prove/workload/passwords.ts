@@ -46,7 +46,7 @@ export function seenOf(account: SealedAccountRecord | undefined): SeenAccount | 
 }
 
 /** Whether an account's secrets decrypt and match its salt and verifier version, as a login requires. */
-export function opens(account: SealedAccountRecord): boolean {
+export function canLogIn(account: SealedAccountRecord): boolean {
   try {
     const opened = openWithKeyring(account.sealedSecrets, { keyring: KEYRING, context: contextOf(account) });
     const verifyHash = opened.toString('hex');

@@ -5,7 +5,7 @@ import type { Operation, Outcome } from '../history/history.ts';
 import type { Clock } from './testbed.ts';
 
 /** The fields of an operation that are known before it runs. */
-type Asked<One extends Operation> = One extends Operation
+type Invocation<One extends Operation> = One extends Operation
   ? Omit<One, 'id' | 'invokedAt' | 'completedAt' | 'outcome'>
   : never;
 
@@ -16,8 +16,8 @@ export interface Recorder {
    * @param run returns the outcome and any observed values.
    */
   record<One extends Operation>(
-    asked: Asked<One>,
-    ask: () => Promise<{ readonly outcome: Outcome } & Partial<Asked<One>>>,
+    asked: Invocation<One>,
+    run: () => Promise<{ readonly outcome: Outcome } & Partial<Invocation<One>>>,
   ): Promise<Outcome>;
 }
 
@@ -26,14 +26,14 @@ export function createRecorder({ now }: Pick<Clock, 'now'>, name: string): Recor
   let asked = 0;
   return {
     operations,
-    record: async (known, ask) => {
+    record: async (known, run) => {
       asked += 1;
       const id = `${name}-${asked} ${known.kind} in ${known.region}`;
       const invokedAt = now();
-      const ended = await ask().catch(outcomeOf);
+      const result = await run().catch(outcomeOf);
       // These fields form a valid operation, but the compiler cannot verify that across the union.
-      operations.push({ ...known, ...ended, id, invokedAt, completedAt: now() } as unknown as Operation);
-      return ended.outcome;
+      operations.push({ ...known, ...result, id, invokedAt, completedAt: now() } as unknown as Operation);
+      return result.outcome;
     },
   };
 }

@@ -35,7 +35,7 @@ const DAY_MS = 86_400_000;
 /** Shorter than the lifetime of every kind of one-time token. */
 const TOKEN_LIFE_MS = 14 * 60_000;
 
-export interface Person {
+export interface SimulatedUser {
   readonly region: TestbedRegion;
   readonly recorder: Recorder;
   readonly testbed: Pick<Testbed, 'clock' | 'random'>;
@@ -44,12 +44,12 @@ export interface Person {
 }
 
 /** A user whose reads are not recorded. */
-export type AccountReading = Omit<Person, 'recorder'>;
+export type UnrecordedUser = Omit<SimulatedUser, 'recorder'>;
 
 type Owner = Pick<SealedAccountRecord, 'uid' | 'normalizedEmail' | 'generation'>;
 
-export async function readAccount(person: Person, email: string): Promise<SealedAccountRecord | undefined> {
-  const { region, recorder, requester } = person;
+export async function readAccount(user: SimulatedUser, email: string): Promise<SealedAccountRecord | undefined> {
+  const { region, recorder, requester } = user;
   let account: SealedAccountRecord | undefined;
   await recorder.record<ReadAccount>(
     { kind: 'read-account', region: region.name, email, seen: undefined },
@@ -63,7 +63,7 @@ export async function readAccount(person: Person, email: string): Promise<Sealed
 
 /** @returns the account and the outcome. With `unknown`, the account may exist. */
 export async function createAccount(
-  { region, recorder, testbed }: Person,
+  { region, recorder, testbed }: SimulatedUser,
   { email, replacesUid }: { email: string; replacesUid: string | undefined },
 ): Promise<{ account: SealedAccountRecord; outcome: Outcome }> {
   const { clock, random } = testbed;
@@ -82,7 +82,7 @@ export async function createAccount(
     sealedEmailCode: `prove.${random.hex(SEALED_KEY_BYTES)}`,
     sealedUnlockCode: null,
   };
-  const asked = {
+  const invocation = {
     kind: 'create',
     region: region.name,
     email,
@@ -91,15 +91,15 @@ export async function createAccount(
     verified: false,
     password: mark,
   } as const;
-  const outcome = await recorder.record<Create>(asked, async () => ({
+  const outcome = await recorder.record<Create>(invocation, async () => ({
     outcome: (await region.store.createAccount(account, { replacesUid, events: [] })) === 'created' ? 'ok' : 'refused',
   }));
   return { account, outcome };
 }
 
-export function verify({ region, recorder }: Person, { uid, normalizedEmail }: Owner): Promise<Outcome> {
-  const asked = { kind: 'verify', region: region.name, email: normalizedEmail, uid } as const;
-  return recorder.record<Verify>(asked, async () => {
+export function verify({ region, recorder }: SimulatedUser, { uid, normalizedEmail }: Owner): Promise<Outcome> {
+  const invocation = { kind: 'verify', region: region.name, email: normalizedEmail, uid } as const;
+  return recorder.record<Verify>(invocation, async () => {
     const marked = await region.store.markVerified({ uid, normalizedEmail }, { unlock: false, events: [] });
     return { outcome: marked === 'unknown-account' ? 'refused' : 'ok' };
   });
@@ -107,24 +107,30 @@ export function verify({ region, recorder }: Person, { uid, normalizedEmail }: O
 
 /** Sets a new password, conditional on the generation that was read. */
 export function setPassword(
-  { region, recorder, testbed }: Person,
+  { region, recorder, testbed }: SimulatedUser,
   { uid, normalizedEmail, generation: seenGeneration }: Owner,
 ): Promise<Outcome> {
   const generation = Math.max(testbed.clock.time(), seenGeneration + 1);
   const { mark, ...password } = newPassword({ uid, generation }, testbed.random);
-  const asked = { kind: 'set-password', region: region.name, email: normalizedEmail, uid, seenGeneration } as const;
-  return recorder.record<SetPassword>({ ...asked, password: mark }, async () => {
+  const invocation = {
+    kind: 'set-password',
+    region: region.name,
+    email: normalizedEmail,
+    uid,
+    seenGeneration,
+  } as const;
+  return recorder.record<SetPassword>({ ...invocation, password: mark }, async () => {
     const set = await region.store.setPassword({ uid, normalizedEmail }, { seenGeneration, password, events: [] });
     return { outcome: set === 'set' ? 'ok' : 'refused' };
   });
 }
 
 export function deleteAccount(
-  { region, recorder, testbed }: Person,
+  { region, recorder, testbed }: SimulatedUser,
   { uid, normalizedEmail }: Owner,
 ): Promise<Outcome> {
-  const asked = { kind: 'delete', region: region.name, email: normalizedEmail, uid } as const;
-  return recorder.record<Delete>(asked, async () => {
+  const invocation = { kind: 'delete', region: region.name, email: normalizedEmail, uid } as const;
+  return recorder.record<Delete>(invocation, async () => {
     const options = { deadAt: testbed.clock.time(), onlyUnverified: false, events: [] };
     const deleted = await region.store.deleteAccount({ uid, normalizedEmail }, options);
     return { outcome: deleted === 'deleted' ? 'ok' : 'refused' };
@@ -154,34 +160,34 @@ export function newSession(
 }
 
 /** @returns the session's stored id, even if the write failed. */
-export async function openSession({ region, recorder, testbed }: Person, owner: Owner): Promise<string> {
+export async function openSession({ region, recorder, testbed }: SimulatedUser, owner: Owner): Promise<string> {
   const { uid, generation, normalizedEmail } = owner;
   const session = newSession(owner, testbed);
   const { storedId } = session;
-  const asked = { kind: 'session-birth', region: region.name, storedId, uid, generation } as const;
-  await recorder.record<SessionCreation>(asked, async () => {
+  const invocation = { kind: 'session-birth', region: region.name, storedId, uid, generation } as const;
+  await recorder.record<SessionCreation>(invocation, async () => {
     await region.store.createSession(session, { normalizedEmail, events: [] });
     return { outcome: 'ok' };
   });
   return storedId;
 }
 
-export function endSession({ region, recorder, testbed }: Person, storedId: string): Promise<Outcome> {
+export function endSession({ region, recorder, testbed }: SimulatedUser, storedId: string): Promise<Outcome> {
   return recorder.record<SessionEnd>({ kind: 'session-death', region: region.name, storedId }, async () => {
     await region.store.killSession(storedId, { deadAt: testbed.clock.time() });
     return { outcome: 'ok' };
   });
 }
 
-export function useSession(person: Person, storedId: string): Promise<Outcome> {
-  const { region, recorder } = person;
+export function useSession(user: SimulatedUser, storedId: string): Promise<Outcome> {
+  const { region, recorder } = user;
   return recorder.record<SessionUse>({ kind: 'session-use', region: region.name, storedId }, async () => ({
-    outcome: (await isSessionUsable(person, storedId)) ? 'ok' : 'refused',
+    outcome: (await isSessionUsable(user, storedId)) ? 'ok' : 'refused',
   }));
 }
 
 export async function isSessionUsable(
-  { region, requester, testbed }: AccountReading,
+  { region, requester, testbed }: UnrecordedUser,
   storedId: string,
 ): Promise<boolean> {
   const found = await region.store.sessionWithAccount(storedId, requester);
@@ -209,7 +215,7 @@ export function newToken(
 
 /** @returns the token's stored id, even if the write failed. */
 export async function openToken(
-  { region, recorder, testbed }: Person,
+  { region, recorder, testbed }: SimulatedUser,
   owner: Owner,
   kind: OneTimeTokenKind,
 ): Promise<string> {
@@ -218,8 +224,8 @@ export async function openToken(
   const { storedId } = token;
   const newestOf = kind === 'keyFetchToken' ? undefined : `${kind} of ${uid}`;
   const expiresAt = testbed.clock.now() + TOKEN_LIFE_MS;
-  const asked = { kind: 'token-birth', region: region.name, storedId, uid, generation } as const;
-  await recorder.record<TokenCreation>({ ...asked, tokenKind: kind, newestOf, expiresAt }, async () => {
+  const invocation = { kind: 'token-birth', region: region.name, storedId, uid, generation } as const;
+  await recorder.record<TokenCreation>({ ...invocation, tokenKind: kind, newestOf, expiresAt }, async () => {
     await region.store.createOneTimeToken(token, { normalizedEmail });
     return { outcome: 'ok' };
   });
@@ -227,17 +233,17 @@ export async function openToken(
 }
 
 /** Consumes a token as commands do: checks that it is valid, and then takes it. */
-export function takeToken(person: Person, kind: OneTimeTokenKind, storedId: string): Promise<Outcome> {
-  const { region, recorder, testbed } = person;
+export function takeToken(user: SimulatedUser, kind: OneTimeTokenKind, storedId: string): Promise<Outcome> {
+  const { region, recorder, testbed } = user;
   return recorder.record<TokenUse>({ kind: 'token-use', region: region.name, storedId }, async () => {
-    if (!(await isTokenUsable(person, kind, storedId))) return { outcome: 'refused' };
+    if (!(await isTokenUsable(user, kind, storedId))) return { outcome: 'refused' };
     const taken = await region.store.takeOneTimeToken(kind, storedId, { deadAt: testbed.clock.time() });
     return { outcome: taken ? 'ok' : 'refused' };
   });
 }
 
 export async function isTokenUsable(
-  { region, requester, testbed }: AccountReading,
+  { region, requester, testbed }: UnrecordedUser,
   kind: OneTimeTokenKind,
   storedId: string,
 ): Promise<boolean> {

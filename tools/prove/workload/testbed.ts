@@ -43,7 +43,7 @@ export interface Testbed {
   readonly random: Random;
 }
 
-export const machineClock: Clock = {
+export const realClock: Clock = {
   now: () => Number(process.hrtime.bigint()) / 1e6,
   time: Date.now,
   pause: (ms) => wait(ms),

@@ -2,9 +2,9 @@
  * Emulates account-level APIs (quotas, zones, caller identity) that moto lacks or that return another account's data.
  */
 
-import { items, members, type TemplateValue } from '../../../operator/assembly.ts';
-import type { World } from '../world.ts';
-import { text, texts } from './call.ts';
+import { asArray, asObject, type TemplateValue } from '../../../operator/assembly.ts';
+import type { EmulatedAccount } from '../world.ts';
+import { stringListParameter, text } from './call.ts';
 import type { Operations } from './front.ts';
 import { zonesOf } from './zones.ts';
 
@@ -17,12 +17,12 @@ const QUOTAS: Readonly<Record<string, readonly [string, number]>> = {
 
 const PUBLISHED_IMAGES = '/aws/service/canonical/';
 
-export function accountOperations({ account, registry }: Pick<World, 'account' | 'registry'>): Operations {
+export function accountOperations({ account, registry }: Pick<EmulatedAccount, 'account' | 'registry'>): Operations {
   return {
     'backup:DescribeRegionSettings': () => ({ ResourceTypeOptInPreference: { EBS: true } }),
     'imagebuilder:ListComponents': ({ region, parameters }) => {
-      const [filter] = items(parameters['filters'] as TemplateValue).map(members);
-      const wanted = items(filter?.['values']);
+      const [filter] = asArray(parameters['filters'] as TemplateValue).map(asObject);
+      const wanted = asArray(filter?.['values']);
       const componentVersionList = registry
         .ofType('AWS::ImageBuilder::Component')
         .filter(({ stack, declared }) => stack.region === region && wanted.includes(declared['Name'] ?? ''))
@@ -31,7 +31,7 @@ export function accountOperations({ account, registry }: Pick<World, 'account' |
       return { componentVersionList };
     },
     'ec2:DescribeAvailabilityZones': (call) => {
-      const wanted = texts(call, 'ZoneName');
+      const wanted = stringListParameter(call, 'ZoneName');
       const zones = zonesOf(account, call.region).filter(({ name }) => wanted.length === 0 || wanted.includes(name));
       const item = zones.map(({ name: zoneName, id: zoneId }) => {
         const kind = { optInStatus: 'opt-in-not-required', zoneType: 'availability-zone' };
@@ -54,7 +54,7 @@ export function accountOperations({ account, registry }: Pick<World, 'account' |
     // Moto has a fixed set of public AMI parameters and rejects additions. A rehearsal builds its own images, so a
     // placeholder is enough.
     'ssm:GetParameters': (call) => {
-      const names = texts(call, 'Names');
+      const names = stringListParameter(call, 'Names');
       if (names.length === 0 || !names.every((name) => name.startsWith(PUBLISHED_IMAGES))) return undefined;
       return { Parameters: names.map((Name) => ({ Name, Type: 'String', Value: 'ami-00000000000000001' })) };
     },

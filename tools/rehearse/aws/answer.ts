@@ -3,23 +3,23 @@
 import { randomUUID } from 'node:crypto';
 import type { AwsCall } from './call.ts';
 
-export interface Answer {
+export interface AwsResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string;
 }
 
 /** A value in a response. In XML, an array becomes one element per item. Undefined values are omitted. */
-export type AnswerValue =
+export type ResponseValue =
   | string
   | number
   | boolean
   | undefined
-  | readonly AnswerValue[]
-  | { readonly [name: string]: AnswerValue };
+  | readonly ResponseValue[]
+  | { readonly [name: string]: ResponseValue };
 
 /** An error that is returned to the caller as an AWS error response. */
-export class AwsRefusal extends Error {
+export class AwsApiError extends Error {
   readonly code: string;
   readonly status: number;
   constructor(code: string, message: string, status = 400) {
@@ -40,7 +40,7 @@ const JSON_TYPE = 'application/x-amz-json-1.1';
 const XML_TYPE = 'text/xml;charset=utf-8';
 
 /** @param value the operation's output, with the field names of its wire protocol. */
-export function answerWith({ protocol, operation, service }: AwsCall, value: AnswerValue): Answer {
+export function serializeResponse({ protocol, operation, service }: AwsCall, value: ResponseValue): AwsResponse {
   if (protocol === 'json' || protocol === 'rest-json') {
     const type = protocol === 'json' ? JSON_TYPE : 'application/json';
     return { status: 200, headers: { 'content-type': type }, body: JSON.stringify(value ?? {}) };
@@ -54,7 +54,7 @@ export function answerWith({ protocol, operation, service }: AwsCall, value: Ans
   return { status: 200, headers: { 'content-type': XML_TYPE }, body };
 }
 
-export function answerWithError({ protocol }: AwsCall, { code, message, status }: AwsRefusal): Answer {
+export function serializeError({ protocol }: AwsCall, { code, message, status }: AwsApiError): AwsResponse {
   const id = randomUUID();
   if (protocol === 'json' || protocol === 'rest-json') {
     const headers = { 'content-type': JSON_TYPE, 'x-amzn-errortype': code, 'x-amzn-requestid': id };
@@ -69,19 +69,19 @@ export function answerWithError({ protocol }: AwsCall, { code, message, status }
   return { status, headers: { 'content-type': XML_TYPE }, body: bodies[protocol] };
 }
 
-function element(name: string, value: AnswerValue): string {
+function element(name: string, value: ResponseValue): string {
   if (value === undefined) return '';
   if (Array.isArray(value)) return value.map((one) => element(name, one)).join('');
   return `<${name}>${children(value)}</${name}>`;
 }
 
-function children(value: AnswerValue): string {
-  if (typeof value !== 'object') return escaped(String(value ?? ''));
+function children(value: ResponseValue): string {
+  if (typeof value !== 'object') return escapeXml(String(value ?? ''));
   return Object.entries(value)
     .map(([name, one]) => element(name, one))
     .join('');
 }
 
-function escaped(text: string): string {
+function escapeXml(text: string): string {
   return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 }

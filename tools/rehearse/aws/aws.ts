@@ -5,17 +5,17 @@
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Refreshes } from '../refresh/refresh.ts';
-import { type Balancers, INTERNET, type Machines, type World } from '../world.ts';
+import { type EmulatedAccount, INTERNET, type LoadBalancers, type Machines } from '../world.ts';
 import { accountOperations } from './account-operations.ts';
 import { createAgents } from './agent.ts';
-import { balancerOperations } from './balancer-operations.ts';
-import { type CallLog, createCallLog, type SeenCall } from './call-log.ts';
+import { loadBalancerOperations } from './balancer-operations.ts';
+import { type CallLog, createCallLog, type LoggedCall } from './call-log.ts';
 import { consoleOperations } from './console-operations.ts';
 import type { Deployment } from './deployment.ts';
-import { createFront, createTlsFront, type FrontParts, type Operations } from './front.ts';
+import { type ApiProxyDeps, createApiProxy, createTlsApiProxy, type Operations } from './front.ts';
 import { openMailboxes } from './mailboxes.ts';
 import { startMetadata } from './metadata.ts';
-import { createRights } from './rights.ts';
+import { createAuthorizer } from './rights.ts';
 import { runCommandOperations } from './run-command.ts';
 import { scalingOperations } from './scaling-operations.ts';
 import { sessionOperations } from './session-operations.ts';
@@ -24,10 +24,10 @@ import { stackOperations } from './stack-operations.ts';
 const HTTP_PORT = 80;
 const HTTPS_PORT = 443;
 
-export interface AwsParts {
+export interface AwsDeps {
   /** Read on every request, because instances launch and terminate after the server has started. */
   readonly machines: Pick<Machines, 'running' | 'run'>;
-  readonly balancers: Pick<Balancers, 'health'>;
+  readonly balancers: Pick<LoadBalancers, 'health'>;
   readonly deployment: Deployment;
   /** @default - requests go to moto, which does not implement instance refreshes */
   readonly refreshes?: Refreshes;
@@ -37,7 +37,7 @@ export interface AwsParts {
    * Called after each API call, so that the rehearsal can react to changes such as an attached volume or a resized
    * group.
    */
-  readonly onCall?: (call: SeenCall) => void;
+  readonly onCall?: (call: LoggedCall) => void;
   /** Logs diagnostics that AWS would not report. @default - writes to stderr */
   readonly say?: (line: string) => void;
 }
@@ -49,13 +49,17 @@ export interface Aws extends Pick<CallLog, 'calls' | 'refused'> {
 }
 
 /** Listens on the `INTERNET` addresses, which must already be configured in the sandbox. */
-export async function openAws(world: World, parts: AwsParts): Promise<Aws> {
-  const log = createCallLog(parts.onCall);
+export async function openAws(world: EmulatedAccount, deps: AwsDeps): Promise<Aws> {
+  const log = createCallLog(deps.onCall);
   const mailboxes = await openMailboxes();
-  const front = frontParts(world, { ...parts, operations: { ...mailboxes.operations, ...parts.operations } }, log);
-  const plain = createFront(front);
-  const secure = createTlsFront(front, world.authority);
-  const { machines } = parts;
+  const proxyDeps = createApiProxyDeps(
+    world,
+    { ...deps, operations: { ...mailboxes.operations, ...deps.operations } },
+    log,
+  );
+  const plain = createApiProxy(proxyDeps);
+  const secure = createTlsApiProxy(proxyDeps, world.authority);
+  const { machines } = deps;
   const metadata = await startMetadata(world, { machines, host: INTERNET.metadata, port: HTTP_PORT });
   await listen(secure, INTERNET.aws, HTTPS_PORT);
   const port = await listen(plain, '127.0.0.1', 0);
@@ -72,9 +76,9 @@ export async function openAws(world: World, parts: AwsParts): Promise<Aws> {
 }
 
 /** Builds the operation handlers and the IAM check for the API proxy. */
-export function frontParts(world: World, parts: AwsParts, log: CallLog): FrontParts {
-  const { machines, balancers, deployment, refreshes, say = console.error } = parts;
-  const rights = createRights(world, say);
+export function createApiProxyDeps(world: EmulatedAccount, deps: AwsDeps, log: CallLog): ApiProxyDeps {
+  const { machines, balancers, deployment, refreshes, say = console.error } = deps;
+  const rights = createAuthorizer(world, say);
   const agents = createAgents(machines, { rights, say });
   return {
     motoUrl: world.moto.url,
@@ -83,13 +87,13 @@ export function frontParts(world: World, parts: AwsParts, log: CallLog): FrontPa
     refusalOf: rights.refusalOf,
     operations: {
       ...accountOperations(world),
-      ...balancerOperations(balancers),
+      ...loadBalancerOperations(balancers),
       ...consoleOperations(machines),
       ...runCommandOperations(world, { machines, agents }),
       ...sessionOperations(machines, agents),
       ...(refreshes === undefined ? {} : scalingOperations(world, refreshes)),
       ...stackOperations({ registry: world.registry, deployment }),
-      ...parts.operations,
+      ...deps.operations,
     },
   };
 }

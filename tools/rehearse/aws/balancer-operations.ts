@@ -1,6 +1,6 @@
 /** Implements DescribeTargetHealth from real health checks, because moto reports every target as healthy. */
 
-import type { Balancers, TargetHealth } from '../world.ts';
+import type { LoadBalancers, TargetHealth } from '../world.ts';
 import { text } from './call.ts';
 import type { Operations } from './front.ts';
 
@@ -11,7 +11,7 @@ const REASONS = {
   draining: { Reason: 'Target.DeregistrationInProgress', Description: 'Target deregistration is in progress' },
 } as const;
 
-export function balancerOperations({ health }: Pick<Balancers, 'health'>): Operations {
+export function loadBalancerOperations({ health }: Pick<LoadBalancers, 'health'>): Operations {
   return {
     'elasticloadbalancing:DescribeTargetHealth': (call) => {
       const arn = text(call, 'TargetGroupArn');

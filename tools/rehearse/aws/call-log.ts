@@ -7,7 +7,7 @@ import type { AwsCall } from './call.ts';
 const CALLS_MAX = 20_000;
 const REFUSED_MAX = 1000;
 
-export interface SeenCall {
+export interface LoggedCall {
   /** ms since the epoch */
   readonly at: number;
   readonly service: string;
@@ -22,36 +22,36 @@ export interface SeenCall {
 }
 
 export interface CallLog {
-  readonly calls: readonly SeenCall[];
+  readonly calls: readonly LoggedCall[];
   /** Calls denied by a role or VPC endpoint policy. Each indicates a missing permission or an unnecessary call. */
-  readonly refused: readonly SeenCall[];
-  add(call: SeenCall): void;
+  readonly refused: readonly LoggedCall[];
+  add(call: LoggedCall): void;
 }
 
 /** @param onCall called after each API call has completed. */
-export function createCallLog(onCall: (call: SeenCall) => void = () => undefined): CallLog {
-  const calls: SeenCall[] = [];
-  const refused: SeenCall[] = [];
+export function createCallLog(onCall: (call: LoggedCall) => void = () => undefined): CallLog {
+  const calls: LoggedCall[] = [];
+  const refused: LoggedCall[] = [];
   return {
     calls,
     refused,
     add: (call) => {
-      keep(calls, call, CALLS_MAX);
-      if (call.refusal !== undefined) keep(refused, call, REFUSED_MAX);
+      appendBounded(calls, call, CALLS_MAX);
+      if (call.refusal !== undefined) appendBounded(refused, call, REFUSED_MAX);
       onCall(call);
     },
   };
 }
 
-export function seenCall(
+export function toLoggedCall(
   { service, region, operation }: AwsCall,
   { machine, refusal, status }: { machine: Machine | undefined; refusal: string | undefined; status: number },
-): SeenCall {
+): LoggedCall {
   const seen = { at: Date.now(), service, region, operation, caller: machine?.name ?? 'operator', status };
   return refusal === undefined ? seen : { ...seen, refusal };
 }
 
-function keep(list: SeenCall[], call: SeenCall, itemsMax: number): void {
+function appendBounded(list: LoggedCall[], call: LoggedCall, itemsMax: number): void {
   list.push(call);
   // Trim in batches, because each splice shifts the whole array.
   if (list.length > itemsMax * 1.1) list.splice(0, list.length - itemsMax);

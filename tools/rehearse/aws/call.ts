@@ -45,14 +45,14 @@ const OPERATIONS: Readonly<Record<string, readonly (readonly [RegExp, string])[]
   ],
 };
 
-export function readCall(request: AwsRequest): AwsCall {
+export function parseAwsCall(request: AwsRequest): AwsCall {
   const { method, headers } = request;
   // Concatenate, so that a path that starts with `//` is not parsed as a host.
   const url = new URL(`http://aws/${request.url.replace(/^\//, '')}`);
   const scope = headers.authorization ?? `Credential=${url.searchParams.get('X-Amz-Credential') ?? ''}`;
   const [, accessKeyId, region = '', service = ''] = CREDENTIAL.exec(scope) ?? [];
-  const place = { method, path: url.pathname, host: headers.host ?? '', accessKeyId, region, service };
-  return { ...place, ...readOperation(request, url, service) };
+  const common = { method, path: url.pathname, host: headers.host ?? '', accessKeyId, region, service };
+  return { ...common, ...readOperation(request, url, service) };
 }
 
 function readOperation(
@@ -63,31 +63,31 @@ function readOperation(
   const target = headers['x-amz-target'];
   if (typeof target === 'string') {
     const operation = target.slice(target.lastIndexOf('.') + 1);
-    return { operation, protocol: 'json', parameters: jsonOf(unpacked(headers, body)) };
+    return { operation, protocol: 'json', parameters: parseJsonObject(decodeBody(headers, body)) };
   }
-  const form = formOf(headers, body) ?? url.searchParams;
+  const form = parseForm(headers, body) ?? url.searchParams;
   const { Action: operation, Version: _, ...parameters } = Object.fromEntries(form);
   if (operation !== undefined) return { operation, protocol: service === 'ec2' ? 'ec2' : 'query', parameters };
   const protocol = REST_JSON.includes(service) ? 'rest-json' : 'rest-xml';
   const line = `${method} ${url.pathname}`;
   const [, known = line] = OPERATIONS[service]?.find(([pattern]) => pattern.test(line)) ?? [];
-  const given = protocol === 'rest-json' ? jsonOf(unpacked(headers, body)) : {};
+  const given = protocol === 'rest-json' ? parseJsonObject(decodeBody(headers, body)) : {};
   return { operation: known, protocol, parameters: { ...parameters, ...given } };
 }
 
-function formOf(headers: IncomingHttpHeaders, body: Buffer): URLSearchParams | undefined {
+function parseForm(headers: IncomingHttpHeaders, body: Buffer): URLSearchParams | undefined {
   const isForm = headers['content-type']?.startsWith('application/x-www-form-urlencoded') === true;
-  return isForm ? new URLSearchParams(unpacked(headers, body)) : undefined;
+  return isForm ? new URLSearchParams(decodeBody(headers, body)) : undefined;
 }
 
 /** Decompresses the body if necessary. The SDK gzips large metric batches. */
-function unpacked(headers: IncomingHttpHeaders, body: Buffer): string {
+function decodeBody(headers: IncomingHttpHeaders, body: Buffer): string {
   const isPacked = headers['content-encoding'] === 'gzip';
   return (isPacked ? gunzipSync(body, { maxOutputLength: BODY_BYTES_MAX }) : body).toString();
 }
 
 /** Returns no parameters unless the body is a JSON object. The service reports malformed bodies. */
-function jsonOf(text: string): Readonly<Record<string, unknown>> {
+function parseJsonObject(text: string): Readonly<Record<string, unknown>> {
   try {
     const value: unknown = JSON.parse(text);
     return typeof value === 'object' && value !== null ? { ...value } : {};
@@ -103,7 +103,7 @@ export function text({ parameters }: Pick<AwsCall, 'parameters'>, name: string):
 }
 
 /** Returns a string list parameter. Forms encode its items as `Name.1` or `Name.member.1`. */
-export function texts({ parameters }: Pick<AwsCall, 'parameters'>, name: string): readonly string[] {
+export function stringListParameter({ parameters }: Pick<AwsCall, 'parameters'>, name: string): readonly string[] {
   const value = parameters[name];
   if (Array.isArray(value)) return value.map(String);
   const pattern = new RegExp(`^${name}\\.(member\\.)?\\d+$`);

@@ -7,7 +7,7 @@ import type { Machine } from '../world.ts';
 const KEY_PREFIX = 'ASIA';
 const LIFETIME_MS = 6 * 3_600_000;
 
-export interface MachineCredentials {
+export interface InstanceCredentials {
   readonly AccessKeyId: string;
   readonly SecretAccessKey: string;
   readonly Token: string;
@@ -15,22 +15,25 @@ export interface MachineCredentials {
 }
 
 /** Signatures are not verified, so the secret key can be predictable. */
-export function credentialsOf({ instanceId }: Pick<Machine, 'instanceId'>, now: number): MachineCredentials {
+export function credentialsOf({ instanceId }: Pick<Machine, 'instanceId'>, now: number): InstanceCredentials {
   return {
     AccessKeyId: accessKeyOf(instanceId),
     SecretAccessKey: `secret-of-${instanceId}`,
     Token: `token-of-${instanceId}`,
-    Expiration: secondsOf(now + LIFETIME_MS),
+    Expiration: formatTimestamp(now + LIFETIME_MS),
   };
 }
 
 /** Returns the instance that owns an access key, or undefined for an operator's key. */
-export function signerAmong(machines: readonly Machine[], accessKeyId: string | undefined): Machine | undefined {
+export function findInstanceByAccessKey(
+  machines: readonly Machine[],
+  accessKeyId: string | undefined,
+): Machine | undefined {
   return machines.find(({ instanceId }) => accessKeyOf(instanceId) === accessKeyId);
 }
 
 /** Formats a timestamp as the instance metadata service does. */
-export function secondsOf(milliseconds: number): string {
+export function formatTimestamp(milliseconds: number): string {
   return `${new Date(milliseconds).toISOString().slice(0, 19)}Z`;
 }
 

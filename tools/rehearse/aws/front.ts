@@ -13,26 +13,26 @@ import {
 } from 'node:http';
 import { createServer as createTlsServer, type Server as TlsServer } from 'node:https';
 import { createSecureContext, type SecureContext } from 'node:tls';
-import type { Authority, Machine, Machines } from '../world.ts';
-import { type Answer, type AnswerValue, AwsRefusal, answerWith, answerWithError } from './answer.ts';
-import { type AwsCall, readCall } from './call.ts';
-import { type CallLog, seenCall } from './call-log.ts';
-import { signerAmong } from './credentials.ts';
+import type { Machine, Machines, RehearsalCa } from '../world.ts';
+import { AwsApiError, type AwsResponse, type ResponseValue, serializeError, serializeResponse } from './answer.ts';
+import { type AwsCall, parseAwsCall } from './call.ts';
+import { type CallLog, toLoggedCall } from './call-log.ts';
+import { findInstanceByAccessKey } from './credentials.ts';
 
 /**
  * Handles one API operation. Returns the output with wire protocol field names, or undefined to forward the request to
  * moto.
- * @throws AwsRefusal
+ * @throws AwsApiError
  */
 export type Operation = (
   call: AwsCall,
   caller: Machine | undefined,
-) => Promise<AnswerValue | undefined> | AnswerValue | undefined;
+) => Promise<ResponseValue | undefined> | ResponseValue | undefined;
 
 /** Handlers keyed by service and operation, such as `ssm:SendCommand`. */
 export type Operations = Readonly<Record<string, Operation>>;
 
-export interface FrontParts {
+export interface ApiProxyDeps {
   readonly motoUrl: string;
   readonly machines: Pick<Machines, 'running'>;
   readonly operations: Operations;
@@ -48,12 +48,12 @@ const BODY_BYTES_MAX = 2 ** 26;
 const HOP_HEADERS = ['connection', 'keep-alive', 'transfer-encoding', 'expect'];
 const AWS_NAME = /^[a-z0-9.-]+\.(amazonaws\.com|api\.aws)$/;
 
-export function createFront(parts: FrontParts): Server {
-  return createServer(listenerOf(parts));
+export function createApiProxy(deps: ApiProxyDeps): Server {
+  return createServer(createListener(deps));
 }
 
 /** @param authority issues a certificate for any AWS host name that a client requests through SNI. */
-export function createTlsFront(parts: FrontParts, authority: Authority): TlsServer {
+export function createTlsApiProxy(deps: ApiProxyDeps, authority: RehearsalCa): TlsServer {
   const contexts = new Map<string, Promise<SecureContext>>();
   const contextFor = async (name: string) => {
     const { certificate: cert, privateKey: key } = await authority.issue([name]);
@@ -67,12 +67,12 @@ export function createTlsFront(parts: FrontParts, authority: Authority): TlsServ
       context.then((one) => done(null, one), done);
     },
   };
-  return createTlsServer(options, listenerOf(parts));
+  return createTlsServer(options, createListener(deps));
 }
 
-function listenerOf(parts: FrontParts): RequestListener {
+function createListener(deps: ApiProxyDeps): RequestListener {
   return (request, response) => {
-    respond(parts, request, response).catch((error: unknown) => {
+    respond(deps, request, response).catch((error: unknown) => {
       // Moto has exited, or the request is malformed.
       if (!response.headersSent) response.writeHead(500, { 'content-type': 'text/plain' });
       response.end(`the rehearsal failed: ${error instanceof Error ? error.message : String(error)}`);
@@ -80,24 +80,26 @@ function listenerOf(parts: FrontParts): RequestListener {
   };
 }
 
-async function respond(parts: FrontParts, request: IncomingMessage, response: ServerResponse): Promise<void> {
-  const body = await bodyOf(request).catch(() => undefined);
+async function respond(deps: ApiProxyDeps, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const body = await readBody(request).catch(() => undefined);
   if (body === undefined) {
     response.writeHead(413, { connection: 'close' }).end();
     return;
   }
   const { method = 'GET', url = '/', headers } = request;
-  const call = readCall({ method, url, headers, body });
-  const machine = signerAmong(parts.machines.running, call.accessKeyId);
+  const call = parseAwsCall({ method, url, headers, body });
+  const machine = findInstanceByAccessKey(deps.machines.running, call.accessKeyId);
   const address = request.socket.remoteAddress?.replace('::ffff:', '') ?? '';
-  const refusal = machine && (await parts.refusalOf(call, machine, address));
-  const own = refusal === undefined ? await ownAnswer(parts, call, machine) : refusedAnswer(call, refusal);
-  if (own !== undefined) response.writeHead(own.status, own.headers).end(own.body);
-  const status = own?.status ?? (await handOn(parts.motoUrl, { request, response, body }));
-  parts.log.add(seenCall(call, { machine, refusal, status }));
+  const refusal = machine && (await deps.refusalOf(call, machine, address));
+  const localResponse =
+    refusal === undefined ? await handleLocally(deps, call, machine) : accessDeniedResponse(call, refusal);
+  if (localResponse !== undefined)
+    response.writeHead(localResponse.status, localResponse.headers).end(localResponse.body);
+  const status = localResponse?.status ?? (await forwardToMoto(deps.motoUrl, { request, response, body }));
+  deps.log.add(toLoggedCall(call, { machine, refusal, status }));
 }
 
-async function bodyOf(request: IncomingMessage): Promise<Buffer> {
+async function readBody(request: IncomingMessage): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of request) {
@@ -108,46 +110,51 @@ async function bodyOf(request: IncomingMessage): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
-async function ownAnswer(
-  { operations }: FrontParts,
+async function handleLocally(
+  { operations }: ApiProxyDeps,
   call: AwsCall,
   machine: Machine | undefined,
-): Promise<Answer | undefined> {
+): Promise<AwsResponse | undefined> {
   try {
     const value = await operations[`${call.service}:${call.operation}`]?.(call, machine);
-    return value === undefined ? undefined : answerWith(call, value);
+    return value === undefined ? undefined : serializeResponse(call, value);
   } catch (error) {
-    if (error instanceof AwsRefusal) return answerWithError(call, error);
+    if (error instanceof AwsApiError) return serializeError(call, error);
     const why = error instanceof Error ? error.message : String(error);
-    return answerWithError(call, new AwsRefusal('InternalFailure', `the rehearsal failed: ${why}`, 500));
+    return serializeError(call, new AwsApiError('InternalFailure', `the rehearsal failed: ${why}`, 500));
   }
 }
 
 /** Protocols and services whose access-denied error code is not `AccessDenied`. */
-const REFUSED_CODES: Readonly<Record<string, string>> = {
+const ACCESS_DENIED_CODES: Readonly<Record<string, string>> = {
   ec2: 'UnauthorizedOperation',
   json: 'AccessDeniedException',
   'rest-json': 'AccessDeniedException',
   sns: 'AuthorizationError',
 };
 
-function refusedAnswer(call: AwsCall, refusal: string): Answer {
-  const code = REFUSED_CODES[call.service] ?? REFUSED_CODES[call.protocol] ?? 'AccessDenied';
-  return answerWithError(call, new AwsRefusal(code, refusal, call.protocol === 'json' ? 400 : 403));
+function accessDeniedResponse(call: AwsCall, refusal: string): AwsResponse {
+  const code = ACCESS_DENIED_CODES[call.service] ?? ACCESS_DENIED_CODES[call.protocol] ?? 'AccessDenied';
+  return serializeError(call, new AwsApiError(code, refusal, call.protocol === 'json' ? 400 : 403));
 }
 
 /** @returns the status of moto's response, or 0 if the client disconnected first. */
-function handOn(
+function forwardToMoto(
   motoUrl: string,
   { request, response, body }: { request: IncomingMessage; response: ServerResponse; body: Buffer },
 ): Promise<number> {
   const { method = 'GET', url = '/' } = request;
   return new Promise((resolve) => {
     let status = 0;
-    const outgoing = forward(new URL(motoUrl), { method, path: url, headers: lasting(request.headers), agent: false });
+    const outgoing = forward(new URL(motoUrl), {
+      method,
+      path: url,
+      headers: withoutHopHeaders(request.headers),
+      agent: false,
+    });
     outgoing.once('response', (answer) => {
       status = answer.statusCode ?? 502;
-      response.writeHead(status, lasting(answer.headers));
+      response.writeHead(status, withoutHopHeaders(answer.headers));
       answer.pipe(response);
     });
     outgoing.once('error', () => {
@@ -163,6 +170,6 @@ function handOn(
   });
 }
 
-function lasting<Headers extends object>(headers: Headers): Headers {
+function withoutHopHeaders<Headers extends object>(headers: Headers): Headers {
   return Object.fromEntries(Object.entries(headers).filter(([name]) => !HOP_HEADERS.includes(name))) as Headers;
 }

@@ -5,7 +5,7 @@ import { createHttpSink, SINK_STYLE } from '../../../app/mail/sink/http.ts';
 import { createMailboxes } from '../../../app/mail/sink/mailboxes.ts';
 import { readMail } from '../../../app/mail/sink/smtp.ts';
 import { createLogger } from '../../../app/platform/log.ts';
-import { items, members, type TemplateValue } from '../../../operator/assembly.ts';
+import { asArray, asObject, type TemplateValue } from '../../../operator/assembly.ts';
 import { INTERNET } from '../world.ts';
 import type { Operations } from './front.ts';
 
@@ -31,10 +31,10 @@ export async function openMailboxes(): Promise<MailboxServer> {
     operations: {
       'ses:SendEmail': async ({ parameters }) => {
         const { Content: content, Destination: destination } = parameters as Record<string, TemplateValue>;
-        const { Data: data } = members(members(content)['Raw']);
+        const { Data: data } = asObject(asObject(content)['Raw']);
         if (typeof data !== 'string') return undefined;
         const mail = await readMail(Buffer.from(data, 'base64'));
-        const named = Object.values(members(destination)).flatMap(items).map(String);
+        const named = Object.values(asObject(destination)).flatMap(asArray).map(String);
         const addresses = named.length > 0 ? named : mail.to.split(', ');
         mailboxes.add(mail, [...new Set(addresses.map(localPart))]);
         return undefined;

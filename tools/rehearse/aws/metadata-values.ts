@@ -2,10 +2,10 @@
 
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
 import { type Link, type Machine, publicAddressOfLink } from '../world.ts';
-import { credentialsOf, secondsOf } from './credentials.ts';
+import { credentialsOf, formatTimestamp } from './credentials.ts';
 import { zonesOf } from './zones.ts';
 
-export interface MetadataFacts {
+export interface MetadataContext {
   readonly account: string;
   readonly registry: ResourceRegistry;
   /** ms since the epoch */
@@ -16,27 +16,27 @@ export interface MetadataFacts {
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: 'x86_64', arm64: 'arm64' };
 
 /** Returns values by path, such as `meta-data/placement/region`. Directories exist only as path prefixes. */
-export function metadataValues(machine: Machine, facts: MetadataFacts): ReadonlyMap<string, string> {
+export function metadataValues(machine: Machine, context: MetadataContext): ReadonlyMap<string, string> {
   const { instanceId, region, zone, userData, links } = machine;
   const [first] = links;
   const local = hostName(first, region);
   const values: Readonly<Record<string, string | undefined>> = {
-    'dynamic/instance-identity/document': identityDocument(machine, facts),
+    'dynamic/instance-identity/document': identityDocument(machine, context),
     'meta-data/hostname': local,
     'meta-data/instance-id': instanceId,
     'meta-data/local-hostname': local,
     'meta-data/local-ipv4': first?.address,
     'meta-data/mac': first?.macAddress,
     'meta-data/placement/availability-zone': zone,
-    'meta-data/placement/availability-zone-id': zonesOf(facts.account, region).find(({ name }) => name === zone)?.id,
+    'meta-data/placement/availability-zone-id': zonesOf(context.account, region).find(({ name }) => name === zone)?.id,
     'meta-data/placement/region': region,
     'meta-data/public-ipv4': first?.isPublic === true ? publicAddressOfLink(first) : undefined,
     'meta-data/services/domain': 'amazonaws.com',
     'meta-data/services/partition': 'aws',
     'user-data': userData === '' ? undefined : userData,
-    ...roleValues(machine, facts),
+    ...roleValues(machine, context),
   };
-  const all = [...Object.entries(values), ...links.flatMap((link, index) => linkValues(link, index, facts))];
+  const all = [...Object.entries(values), ...links.flatMap((link, index) => linkValues(link, index, context))];
   return new Map(all.filter((entry): entry is [string, string] => entry[1] !== undefined));
 }
 
@@ -45,7 +45,7 @@ function hostName(link: Link | undefined, region: string): string | undefined {
   return link && `ip-${link.address.replaceAll('.', '-')}.${domain}`;
 }
 
-function identityDocument({ instanceId, region, zone, links }: Machine, { account }: MetadataFacts): string {
+function identityDocument({ instanceId, region, zone, links }: Machine, { account }: MetadataContext): string {
   const document = {
     accountId: account,
     architecture: ARCHITECTURES[process.arch],
@@ -58,10 +58,10 @@ function identityDocument({ instanceId, region, zone, links }: Machine, { accoun
   return JSON.stringify(document, undefined, 2);
 }
 
-function roleValues(machine: Machine, { account, now }: MetadataFacts): Readonly<Record<string, string>> {
+function roleValues(machine: Machine, { account, now }: MetadataContext): Readonly<Record<string, string>> {
   const { roleName } = machine;
   if (roleName === '') return {};
-  const about = { Code: 'Success', LastUpdated: secondsOf(now) };
+  const about = { Code: 'Success', LastUpdated: formatTimestamp(now) };
   const credentials = { ...about, Type: 'AWS-HMAC', ...credentialsOf(machine, now) };
   const profile = { ...about, InstanceProfileArn: `arn:aws:iam::${account}:instance-profile/${roleName}` };
   return {
@@ -73,7 +73,7 @@ function roleValues(machine: Machine, { account, now }: MetadataFacts): Readonly
 function linkValues(
   link: Link,
   index: number,
-  { account, registry }: MetadataFacts,
+  { account, registry }: MetadataContext,
 ): readonly (readonly [string, string | undefined])[] {
   const { region, subnetId, address, macAddress, securityGroupIds, isPublic } = link;
   const subnet = registry.byPhysicalId(subnetId, region)?.declared;

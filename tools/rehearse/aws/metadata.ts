@@ -5,7 +5,7 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
 import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import type { Machines, World } from '../world.ts';
+import type { EmulatedAccount, Machines } from '../world.ts';
 import { metadataValues, readPath } from './metadata-values.ts';
 
 const TOKEN_SECONDS_MAX = 21_600;
@@ -15,8 +15,8 @@ const TOKEN_HEADER = 'x-aws-ec2-metadata-token';
 const VERSION = /^\/(latest|\d{4}-\d{2}-\d{2}|1\.0)\/?/;
 
 /** Status, body and headers. */
-type MetadataAnswer = readonly [number, string, Readonly<Record<string, string>>?];
-const NOT_FOUND: MetadataAnswer = [404, 'not found'];
+type MetadataResponse = readonly [number, string, Readonly<Record<string, string>>?];
+const NOT_FOUND: MetadataResponse = [404, 'not found'];
 
 interface MetadataOptions {
   readonly machines: Pick<Machines, 'running'>;
@@ -30,15 +30,15 @@ export interface MetadataServer {
 }
 
 export async function startMetadata(
-  { account, registry }: Pick<World, 'account' | 'registry'>,
+  { account, registry }: Pick<EmulatedAccount, 'account' | 'registry'>,
   { machines, host, port }: MetadataOptions,
 ): Promise<MetadataServer> {
   const tokens = createTokens();
-  const answerTo = (request: IncomingMessage): MetadataAnswer => {
+  const handleRequest = (request: IncomingMessage): MetadataResponse => {
     const address = request.socket.remoteAddress?.replace('::ffff:', '') ?? '';
     const machine = machines.running.find(({ links }) => links.some((link) => link.address === address));
     if (machine === undefined) return [403, `no instance has the address ${address}`];
-    if (request.method === 'PUT') return tokenAnswer(request, (seconds) => tokens.give(address, seconds));
+    if (request.method === 'PUT') return handleTokenRequest(request, (seconds) => tokens.give(address, seconds));
     if (!tokens.isValid(address, request.headers[TOKEN_HEADER])) return [401, 'a token is required'];
     const [pathname = ''] = (request.url ?? '').split('?');
     if (!VERSION.test(pathname)) return NOT_FOUND;
@@ -47,7 +47,7 @@ export async function startMetadata(
     return found === undefined ? NOT_FOUND : [200, found];
   };
   const server = createServer((request, response) => {
-    const [status, text, headers = {}] = answerTo(request);
+    const [status, text, headers = {}] = handleRequest(request);
     response.writeHead(status, { 'content-type': 'text/plain', server: 'EC2ws', ...headers }).end(text);
   });
   await new Promise<void>((resolve, reject) => server.once('error', reject).listen(port, host, resolve));
@@ -59,7 +59,7 @@ export async function startMetadata(
   };
 }
 
-function tokenAnswer({ url, headers }: IncomingMessage, give: (seconds: number) => string): MetadataAnswer {
+function handleTokenRequest({ url, headers }: IncomingMessage, give: (seconds: number) => string): MetadataResponse {
   // AWS rejects proxied requests, because a proxy would expose its own credentials to its clients.
   if (headers['x-forwarded-for'] !== undefined) return [403, 'proxied requests are not allowed'];
   if (url !== '/latest/api/token') return NOT_FOUND;
@@ -75,17 +75,17 @@ function tokenAnswer({ url, headers }: IncomingMessage, give: (seconds: number) 
  */
 function createTokens() {
   const secret = randomBytes(32);
-  const proof = (address: string, endsAt: string) =>
-    createHmac('sha256', secret).update(`${address} ${endsAt}`).digest('base64url');
+  const sign = (address: string, expiresAt: string) =>
+    createHmac('sha256', secret).update(`${address} ${expiresAt}`).digest('base64url');
   return {
     give: (address: string, seconds: number) => {
-      const endsAt = String(Date.now() + seconds * 1000);
-      return `${endsAt}.${proof(address, endsAt)}`;
+      const expiresAt = String(Date.now() + seconds * 1000);
+      return `${expiresAt}.${sign(address, expiresAt)}`;
     },
     isValid: (address: string, token: string | string[] | undefined) => {
-      const [endsAt = '', given = ''] = String(token ?? '').split('.');
-      const [right, got] = [Buffer.from(proof(address, endsAt)), Buffer.from(given)];
-      return right.length === got.length && timingSafeEqual(right, got) && Number(endsAt) > Date.now();
+      const [expiresAt = '', given = ''] = String(token ?? '').split('.');
+      const [expected, got] = [Buffer.from(sign(address, expiresAt)), Buffer.from(given)];
+      return expected.length === got.length && timingSafeEqual(expected, got) && Number(expiresAt) > Date.now();
     },
   };
 }

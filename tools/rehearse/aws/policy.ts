@@ -1,9 +1,9 @@
 /** Evaluates whether IAM policy statements allow an action on a resource. */
 
-import { items, members, type Properties, type TemplateValue } from '../../../operator/assembly.ts';
+import { asArray, asObject, type Properties, type TemplateValue } from '../../../operator/assembly.ts';
 
 /** A permission that an API call requires. */
-export interface Wanted {
+export interface RequiredPermission {
   /** For example secretsmanager:GetSecretValue. */
   readonly action: string;
   /** An ARN, or `*` for actions without resource-level permissions. If undefined, only the action is checked. */
@@ -19,18 +19,20 @@ export type Verdict = 'allowed' | 'denied' | 'missing';
 
 type Statement = Properties;
 /** Undefined if the condition cannot be evaluated. */
-type Truth = boolean | undefined;
+type ConditionResult = boolean | undefined;
 
 const TAG_KEY = /^[a-z0-9]+:ResourceTag\/(.+)$/i;
 
 /** Returns the statements of a policy document, given as an object or a JSON string. */
 export function statementsOf(document: TemplateValue | undefined): readonly Statement[] {
   const whole = typeof document === 'string' ? (JSON.parse(document) as TemplateValue) : document;
-  return listOf(members(whole)['Statement']).map(members);
+  return listOf(asObject(whole)['Statement']).map(asObject);
 }
 
-export function judge(statements: readonly Statement[], wanted: Wanted): Verdict {
-  const effects = statements.filter((statement) => isMet(statement, wanted)).map(({ Effect: effect }) => effect);
+export function evaluatePolicy(statements: readonly Statement[], permission: RequiredPermission): Verdict {
+  const effects = statements
+    .filter((statement) => statementApplies(statement, permission))
+    .map(({ Effect: effect }) => effect);
   if (effects.includes('Deny')) return 'denied';
   return effects.includes('Allow') ? 'allowed' : 'missing';
 }
@@ -38,20 +40,20 @@ export function judge(statements: readonly Statement[], wanted: Wanted): Verdict
 /**
  * Unknown values match Allow statements but not Deny statements, so a call is denied only if AWS would also deny it.
  */
-function isMet(statement: Statement, wanted: Wanted): boolean {
-  const inDoubt = statement['Effect'] === 'Allow';
+function statementApplies(statement: Statement, permission: RequiredPermission): boolean {
+  const matchIfUnknown = statement['Effect'] === 'Allow';
   return (
-    isNamed(statement, 'Action', wanted.action, 'i') &&
-    (wanted.resource === undefined ? inDoubt : isNamed(statement, 'Resource', wanted.resource)) &&
-    Object.entries(members(statement['Condition'])).every(([operator, tests]) =>
-      Object.entries(members(tests)).every(
-        ([key, allowed]) => conditionHolds(operator, key, listOf(allowed).map(String), wanted) ?? inDoubt,
+    matchesElement(statement, 'Action', permission.action, 'i') &&
+    (permission.resource === undefined ? matchIfUnknown : matchesElement(statement, 'Resource', permission.resource)) &&
+    Object.entries(asObject(statement['Condition'])).every(([operator, tests]) =>
+      Object.entries(asObject(tests)).every(
+        ([key, allowed]) => conditionHolds(operator, key, listOf(allowed).map(String), permission) ?? matchIfUnknown,
       ),
     )
   );
 }
 
-function isNamed(statement: Statement, member: 'Action' | 'Resource', text: string, flags = ''): boolean {
+function matchesElement(statement: Statement, member: 'Action' | 'Resource', text: string, flags = ''): boolean {
   const isAmong = (patterns: TemplateValue | undefined) =>
     listOf(patterns).some((pattern) => matches(String(pattern), text, flags));
   const others = statement[`Not${member}`];
@@ -62,21 +64,21 @@ function conditionHolds(
   operator: string,
   key: string,
   allowed: readonly string[],
-  { context = {}, tags }: Wanted,
-): Truth {
+  { context = {}, tags }: RequiredPermission,
+): ConditionResult {
   const [, tag] = TAG_KEY.exec(key) ?? [];
-  if (tag !== undefined) return tags && holds(operator, tags[tag], allowed);
-  return key in context ? holds(operator, context[key], allowed) : undefined;
+  if (tag !== undefined) return tags && evaluateOperator(operator, tags[tag], allowed);
+  return key in context ? evaluateOperator(operator, context[key], allowed) : undefined;
 }
 
 /** Supports the operators that our templates could use. Returns undefined for any other operator. */
-function holds(operator: string, value: string | undefined, allowed: readonly string[]): Truth {
+function evaluateOperator(operator: string, value: string | undefined, allowed: readonly string[]): ConditionResult {
   const [, name = '', ifExists] = /^(?:For(?:Any|All)Values?:)?(\w+?)(IfExists)?$/.exec(operator) ?? [];
   if (name === 'Null') return allowed.includes(String(value === undefined));
   if (value === undefined) return ifExists !== undefined || name.includes('Not');
   const isEqual = allowed.includes(value);
   const isLike = allowed.some((pattern) => matches(pattern, value));
-  const truths: Readonly<Record<string, boolean>> = {
+  const results: Readonly<Record<string, boolean>> = {
     StringEquals: isEqual,
     StringNotEquals: !isEqual,
     StringLike: isLike,
@@ -87,7 +89,7 @@ function holds(operator: string, value: string | undefined, allowed: readonly st
     ArnNotLike: !isLike,
     Bool: allowed.some((one) => one.toLowerCase() === value.toLowerCase()),
   };
-  return truths[name];
+  return results[name];
 }
 
 /** Matches a pattern with the IAM wildcards `*` and `?`. */
@@ -99,5 +101,5 @@ function matches(pattern: string, text: string, flags = ''): boolean {
 /** IAM accepts a single value in place of an array. */
 function listOf(value: TemplateValue | undefined): readonly TemplateValue[] {
   if (value === undefined) return [];
-  return Array.isArray(value) ? items(value) : [value];
+  return Array.isArray(value) ? asArray(value) : [value];
 }

@@ -5,26 +5,26 @@
 
 import type { Moto, MotoCall } from '../../moto/moto.ts';
 
-const ONLY_READS = /^(Describe|Get|List)/;
-const WITH_INSTANCES = ['ec2', 'autoscaling'];
+const READ_ONLY_OPERATION = /^(Describe|Get|List)/;
+const INSTANCE_SERVICES = ['ec2', 'autoscaling'];
 
-export interface RememberingMoto extends Moto {
+export interface CachingMoto extends Moto {
   /** Call this after each request that bypassed this wrapper, so that writes invalidate the cache. */
   noteCall(call: Pick<MotoCall, 'service' | 'operation'>): void;
 }
 
-export function rememberInstances(moto: Moto): RememberingMoto {
-  const answers = new Map<string, Promise<unknown>>();
-  const noteCall: RememberingMoto['noteCall'] = ({ service, operation }) => {
-    if (WITH_INSTANCES.includes(service) && !ONLY_READS.test(operation)) answers.clear();
+export function withInstanceCache(moto: Moto): CachingMoto {
+  const cache = new Map<string, Promise<unknown>>();
+  const noteCall: CachingMoto['noteCall'] = ({ service, operation }) => {
+    if (INSTANCE_SERVICES.includes(service) && !READ_ONLY_OPERATION.test(operation)) cache.clear();
   };
-  const call = (asked: MotoCall) => {
-    if (asked.operation !== 'DescribeInstances') return moto.call(asked).finally(() => noteCall(asked));
-    const key = JSON.stringify(asked);
-    const answer = answers.get(key) ?? moto.call(asked);
-    answers.set(key, answer);
-    answer.catch(() => answers.delete(key));
-    return answer;
+  const call = (request: MotoCall) => {
+    if (request.operation !== 'DescribeInstances') return moto.call(request).finally(() => noteCall(request));
+    const key = JSON.stringify(request);
+    const response = cache.get(key) ?? moto.call(request);
+    cache.set(key, response);
+    response.catch(() => cache.delete(key));
+    return response;
   };
   return { ...moto, call, noteCall };
 }

@@ -1,19 +1,19 @@
 /** Emulates SSM Run Command by running the script in the instance's container and returning its output. */
 
 import { randomUUID } from 'node:crypto';
-import { items, members, type TemplateValue } from '../../../operator/assembly.ts';
+import { asArray, asObject, type TemplateValue } from '../../../operator/assembly.ts';
 import { at } from '../../trial/handlers/resource-handler.ts';
-import type { Ended, Machine, Machines, World } from '../world.ts';
+import type { CommandResult, EmulatedAccount, Machine, Machines } from '../world.ts';
 import type { Agents } from './agent.ts';
-import { AwsRefusal } from './answer.ts';
-import { type AwsCall, text, texts } from './call.ts';
+import { AwsApiError } from './answer.ts';
+import { type AwsCall, stringListParameter, text } from './call.ts';
 import type { Operations } from './front.ts';
 
 /** Simulates eventual consistency: a new invocation is not visible for this long. */
-const UNKNOWN_MS = 400;
+const VISIBILITY_DELAY_MS = 400;
 const COMMANDS_MAX = 1000;
 /** The AWS default execution timeout. */
-const SECONDS = '3600';
+const DEFAULT_TIMEOUT_SECONDS = '3600';
 const STDOUT_CHARACTERS_MAX = 24_000;
 const STDERR_CHARACTERS_MAX = 8_000;
 /** The exit code of coreutils `timeout`. */
@@ -24,32 +24,32 @@ interface Invocation {
   readonly commandId: string;
   readonly instanceId: string;
   readonly documentName: string;
-  readonly askedAt: number;
-  ended?: Ended;
+  readonly requestedAt: number;
+  result?: CommandResult;
 }
 
-interface RunCommandParts {
+interface RunCommandDeps {
   readonly machines: Pick<Machines, 'running' | 'run'>;
   readonly agents: Agents;
 }
 
 export function runCommandOperations(
-  { account, registry }: Pick<World, 'account' | 'registry'>,
-  { machines, agents }: RunCommandParts,
+  { account, registry }: Pick<EmulatedAccount, 'account' | 'registry'>,
+  { machines, agents }: RunCommandDeps,
 ): Operations {
   const invocations = new Map<string, Invocation>();
   const begin = (commandId: string, machine: Machine, { documentName, script, secondsMax }: Script) => {
     const { instanceId } = machine;
-    const invocation: Invocation = { commandId, instanceId, documentName, askedAt: Date.now() };
+    const invocation: Invocation = { commandId, instanceId, documentName, requestedAt: Date.now() };
     invocations.set(`${commandId} ${instanceId}`, invocation);
     const [oldest] = invocations.keys();
     if (invocations.size > COMMANDS_MAX && oldest !== undefined) invocations.delete(oldest);
     machines.run(instanceId, script, secondsMax).then(
       (ended) => {
-        invocation.ended = ended;
+        invocation.result = ended;
       },
       (error: unknown) => {
-        invocation.ended = { code: -1, stdout: '', stderr: String(error) };
+        invocation.result = { code: -1, stdout: '', stderr: String(error) };
       },
     );
   };
@@ -60,9 +60,9 @@ export function runCommandOperations(
       const found = InstanceIds.map((id) => machines.running.find(({ instanceId }) => instanceId === id));
       for (const machine of found) {
         // AWS returns the same error for an unknown instance and for an unregistered agent.
-        if (machine === undefined || (await agents.absence(machine)) !== undefined) {
+        if (machine === undefined || (await agents.offlineReason(machine)) !== undefined) {
           const message = `Instances [[${InstanceIds.join(', ')}]] not in a valid state for account ${account}`;
-          throw new AwsRefusal('InvalidInstanceId', message);
+          throw new AwsApiError('InvalidInstanceId', message);
         }
       }
       const CommandId = randomUUID();
@@ -73,8 +73,8 @@ export function runCommandOperations(
     },
     'ssm:GetCommandInvocation': (call) => {
       const invocation = invocations.get(`${text(call, 'CommandId')} ${text(call, 'InstanceId')}`);
-      if (invocation === undefined || Date.now() - invocation.askedAt < UNKNOWN_MS) {
-        throw new AwsRefusal('InvocationDoesNotExist', 'The command ID and managed node ID do not match.');
+      if (invocation === undefined || Date.now() - invocation.requestedAt < VISIBILITY_DELAY_MS) {
+        throw new AwsApiError('InvocationDoesNotExist', 'The command ID and managed node ID do not match.');
       }
       return describe(invocation);
     },
@@ -82,11 +82,11 @@ export function runCommandOperations(
 }
 
 function instanceIds(call: AwsCall): readonly string[] {
-  const targets = items(call.parameters['Targets'] as TemplateValue).map(members);
-  const named = targets.filter(({ Key: key }) => key === 'InstanceIds').flatMap(({ Values: ids }) => items(ids));
+  const targets = asArray(call.parameters['Targets'] as TemplateValue).map(asObject);
+  const named = targets.filter(({ Key: key }) => key === 'InstanceIds').flatMap(({ Values: ids }) => asArray(ids));
   if (named.length < targets.length)
-    throw new AwsRefusal('InvalidTarget', 'the rehearsal supports only instance IDs as targets');
-  return [...texts(call, 'InstanceIds'), ...named.map(String)];
+    throw new AwsApiError('InvalidTarget', 'the rehearsal supports only instance IDs as targets');
+  return [...stringListParameter(call, 'InstanceIds'), ...named.map(String)];
 }
 
 interface Script {
@@ -96,31 +96,32 @@ interface Script {
 }
 
 /** Extracts the script from an AWS-RunShellScript request or from a document that the templates define. */
-function readScript(call: AwsCall, registry: World['registry']): Script {
+function readScript(call: AwsCall, registry: EmulatedAccount['registry']): Script {
   const documentName = text(call, 'DocumentName') ?? '';
   if (documentName === SHELL_SCRIPT) {
-    const given = members(call.parameters['Parameters'] as TemplateValue);
-    const [seconds = SECONDS] = items(given['executionTimeout']);
-    return { documentName, script: items(given['commands']).join('\n'), secondsMax: Number(seconds) };
+    const given = asObject(call.parameters['Parameters'] as TemplateValue);
+    const [seconds = DEFAULT_TIMEOUT_SECONDS] = asArray(given['executionTimeout']);
+    return { documentName, script: asArray(given['commands']).join('\n'), secondsMax: Number(seconds) };
   }
   const own = registry.byPhysicalId(documentName, call.region)?.declared['Content'];
-  const steps = items(members(own)['mainSteps']).map((step) => members(members(step)['inputs']));
-  if (steps.length === 0) throw new AwsRefusal('InvalidDocument', `Document with name ${documentName} does not exist.`);
-  const script = steps.flatMap((inputs) => items(inputs['runCommand'])).join('\n');
-  return { documentName, script, secondsMax: Number(at(steps, '0.timeoutSeconds') ?? SECONDS) };
+  const steps = asArray(asObject(own)['mainSteps']).map((step) => asObject(asObject(step)['inputs']));
+  if (steps.length === 0)
+    throw new AwsApiError('InvalidDocument', `Document with name ${documentName} does not exist.`);
+  const script = steps.flatMap((inputs) => asArray(inputs['runCommand'])).join('\n');
+  return { documentName, script, secondsMax: Number(at(steps, '0.timeoutSeconds') ?? DEFAULT_TIMEOUT_SECONDS) };
 }
 
-function describe({ commandId: CommandId, instanceId: InstanceId, documentName: DocumentName, ended }: Invocation) {
+function describe({ commandId: CommandId, instanceId: InstanceId, documentName: DocumentName, result }: Invocation) {
   const about = { CommandId, InstanceId, DocumentName };
-  if (ended === undefined) return { ...about, Status: 'InProgress', StatusDetails: 'InProgress', ResponseCode: -1 };
-  const failure = ended.code === TIMED_OUT ? 'TimedOut' : 'Failed';
-  const Status = ended.code === 0 ? 'Success' : failure;
+  if (result === undefined) return { ...about, Status: 'InProgress', StatusDetails: 'InProgress', ResponseCode: -1 };
+  const failure = result.code === TIMED_OUT ? 'TimedOut' : 'Failed';
+  const Status = result.code === 0 ? 'Success' : failure;
   return {
     ...about,
     Status,
     StatusDetails: Status === 'TimedOut' ? 'ExecutionTimedOut' : Status,
-    ResponseCode: ended.code,
-    StandardOutputContent: ended.stdout.slice(0, STDOUT_CHARACTERS_MAX),
-    StandardErrorContent: ended.stderr.slice(0, STDERR_CHARACTERS_MAX),
+    ResponseCode: result.code,
+    StandardOutputContent: result.stdout.slice(0, STDOUT_CHARACTERS_MAX),
+    StandardErrorContent: result.stderr.slice(0, STDERR_CHARACTERS_MAX),
   };
 }

@@ -1,18 +1,18 @@
 /** Emulates the Auto Scaling APIs for instance refreshes and scaling activities, which moto lacks. */
 
-import { items, members } from '../../../operator/assembly.ts';
+import { asArray, asObject } from '../../../operator/assembly.ts';
 import { at } from '../../trial/handlers/resource-handler.ts';
 import { readGroups } from '../machines/auto-scaling.ts';
 import type { Refresh, Refreshes } from '../refresh/refresh.ts';
-import type { World } from '../world.ts';
-import { AwsRefusal } from './answer.ts';
+import type { EmulatedAccount } from '../world.ts';
+import { AwsApiError } from './answer.ts';
 import { type AwsCall, text } from './call.ts';
 import type { Operations } from './front.ts';
 
 const ACTIVITIES_MAX = 100;
 
-export function scalingOperations({ moto }: Pick<World, 'moto'>, refreshes: Refreshes): Operations {
-  const placeOf = (call: AwsCall) => ({
+export function scalingOperations({ moto }: Pick<EmulatedAccount, 'moto'>, refreshes: Refreshes): Operations {
+  const groupRefOf = (call: AwsCall) => ({
     region: call.region,
     groupName: text(call, 'AutoScalingGroupName') ?? '',
   });
@@ -20,7 +20,7 @@ export function scalingOperations({ moto }: Pick<World, 'moto'>, refreshes: Refr
     'autoscaling:StartInstanceRefresh': (call) => {
       const preference = (name: string, otherwise: number) => Number(text(call, `Preferences.${name}`) ?? otherwise);
       try {
-        const { id } = refreshes.start(placeOf(call), {
+        const { id } = refreshes.start(groupRefOf(call), {
           minHealthyPercentage: preference('MinHealthyPercentage', 90),
           maxHealthyPercentage: preference('MaxHealthyPercentage', 100),
           warmUpSeconds: preference('InstanceWarmup', 0),
@@ -28,38 +28,38 @@ export function scalingOperations({ moto }: Pick<World, 'moto'>, refreshes: Refr
         });
         return { InstanceRefreshId: id };
       } catch (error) {
-        throw new AwsRefusal('InstanceRefreshInProgress', error instanceof Error ? error.message : String(error));
+        throw new AwsApiError('InstanceRefreshInProgress', error instanceof Error ? error.message : String(error));
       }
     },
     'autoscaling:CancelInstanceRefresh': (call) => {
-      const place = placeOf(call);
-      const refresh = refreshes.cancel(place);
+      const groupRef = groupRefOf(call);
+      const refresh = refreshes.cancel(groupRef);
       if (refresh !== undefined) return { InstanceRefreshId: refresh.id };
-      const message = `No in progress or pending Instance Refresh found for Auto Scaling group ${place.groupName}`;
-      throw new AwsRefusal('ActiveInstanceRefreshNotFound', message);
+      const message = `No in progress or pending Instance Refresh found for Auto Scaling group ${groupRef.groupName}`;
+      throw new AwsApiError('ActiveInstanceRefreshNotFound', message);
     },
     'autoscaling:DescribeInstanceRefreshes': (call) => {
-      const { region, groupName } = placeOf(call);
+      const { region, groupName } = groupRefOf(call);
       const own = refreshes.all.filter((one) => one.region === region && one.groupName === groupName);
       return { InstanceRefreshes: { member: own.map(describe) } };
     },
     'autoscaling:DescribeScalingActivities': async (call) => {
-      const { region, groupName } = placeOf(call);
+      const { region, groupName } = groupRefOf(call);
       const [group] = await readGroups({ moto }, region, [groupName]);
       const templateId = group?.LaunchTemplate?.LaunchTemplateId;
       if (templateId === undefined) return undefined;
       // Each group has its own launch template, and terminated instances keep the tag.
       const Filters = [{ Name: 'tag:aws:ec2launchtemplate:id', Values: [templateId] }];
-      const answer = await moto.call({
+      const response = await moto.call({
         service: 'ec2',
         region,
         operation: 'DescribeInstances',
         parameters: { Filters },
       });
-      const instances = items(members(answer as never)['Reservations']).flatMap((one) =>
-        items(members(one)['Instances']),
+      const instances = asArray(asObject(response as never)['Reservations']).flatMap((one) =>
+        asArray(asObject(one)['Instances']),
       );
-      const activities = instances.flatMap((one) => activitiesOf(members(one), groupName));
+      const activities = instances.flatMap((one) => activitiesOf(asObject(one), groupName));
       return { Activities: { member: activities.sort(newestFirst).slice(0, ACTIVITIES_MAX) } };
     },
   };
@@ -82,7 +82,7 @@ function newestFirst(one: Activity, other: Activity): number {
   return other.StartTime.localeCompare(one.StartTime);
 }
 
-function activitiesOf(instance: ReturnType<typeof members>, groupName: string): readonly Activity[] {
+function activitiesOf(instance: ReturnType<typeof asObject>, groupName: string): readonly Activity[] {
   const id = String(instance['InstanceId']);
   const launched = activityOf(`Launching a new EC2 instance: ${id}`, groupName, String(instance['LaunchTime']));
   // Such as "User initiated (2026-12-22 15:41:42 UTC)".

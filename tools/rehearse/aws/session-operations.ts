@@ -6,7 +6,7 @@
 import { randomUUID } from 'node:crypto';
 import type { Machines } from '../world.ts';
 import type { Agents } from './agent.ts';
-import { AwsRefusal } from './answer.ts';
+import { AwsApiError } from './answer.ts';
 import { text } from './call.ts';
 import type { Operations } from './front.ts';
 
@@ -18,8 +18,8 @@ export function sessionOperations(machines: Pick<Machines, 'running'>, agents: A
     'ssm:StartSession': async (call) => {
       const target = text(call, 'Target');
       const machine = machines.running.find(({ instanceId }) => instanceId === target);
-      if (machine === undefined || (await agents.absence(machine)) !== undefined) {
-        throw new AwsRefusal('TargetNotConnected', `${target} is not connected.`);
+      if (machine === undefined || (await agents.offlineReason(machine)) !== undefined) {
+        throw new AwsApiError('TargetNotConnected', `${target} is not connected.`);
       }
       const SessionId = `operator-${randomUUID()}`;
       return { SessionId, TokenValue: SessionId, StreamUrl: STREAM_PREFIX + machine.name };

@@ -1,35 +1,35 @@
 /** Emulates the CloudFormation APIs for the rehearsal's stacks, which are not created through moto's CloudFormation. */
 
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
-import { GONE } from '../stack-steps.ts';
-import { type AnswerValue, AwsRefusal } from './answer.ts';
+import { DELETE_COMPLETE } from '../stack-steps.ts';
+import { AwsApiError, type ResponseValue } from './answer.ts';
 import { type AwsCall, text } from './call.ts';
 import type { DeployedStack, Deployment, StackEvent } from './deployment.ts';
 import type { Operations } from './front.ts';
 
-interface StackParts {
+interface StackDeps {
   readonly registry: ResourceRegistry;
   readonly deployment: Deployment;
 }
 
-export function stackOperations({ registry, deployment }: StackParts): Operations {
-  const standing = ({ region }: AwsCall) =>
-    deployment.stacks.filter((stack) => stack.region === region && stack.status !== GONE);
+export function stackOperations({ registry, deployment }: StackDeps): Operations {
+  const activeStacks = ({ region }: AwsCall) =>
+    deployment.stacks.filter((stack) => stack.region === region && stack.status !== DELETE_COMPLETE);
   /** Finds a stack by name or ARN. A deleted stack is found only by ARN. */
   const find = (call: AwsCall) => {
     const name = text(call, 'StackName');
-    return deployment.stacks.find(({ id }) => id === name) ?? standing(call).find((stack) => stack.name === name);
+    return deployment.stacks.find(({ id }) => id === name) ?? activeStacks(call).find((stack) => stack.name === name);
   };
   /** Wraps a handler for one stack. Requests for unknown stacks go to moto, which also produces the not-found error. */
-  const ofStack = (answer: (stack: DeployedStack, call: AwsCall) => AnswerValue | Promise<AnswerValue>) => {
+  const withStack = (handle: (stack: DeployedStack, call: AwsCall) => ResponseValue | Promise<ResponseValue>) => {
     return (call: AwsCall) => {
       const stack = find(call);
-      return stack && answer(stack, call);
+      return stack && handle(stack, call);
     };
   };
   const resources = (stack: DeployedStack) =>
     registry.resources
-      .filter((one) => one.stack.name === stack.name && stack.status !== GONE)
+      .filter((one) => one.stack.name === stack.name && stack.status !== DELETE_COMPLETE)
       .map((one) => ({
         StackName: stack.name,
         StackId: stack.id,
@@ -42,41 +42,45 @@ export function stackOperations({ registry, deployment }: StackParts): Operation
       }));
   return {
     'cloudformation:DescribeStacks': (call) => {
-      if (text(call, 'StackName') === undefined) return { Stacks: { member: standing(call).map(describe) } };
+      if (text(call, 'StackName') === undefined) return { Stacks: { member: activeStacks(call).map(describe) } };
       const stack = find(call);
       return stack && { Stacks: { member: [describe(stack)] } };
     },
-    'cloudformation:ListStacks': (call) => ({ StackSummaries: { member: standing(call).map(describe) } }),
-    'cloudformation:DescribeStackResources': ofStack((stack) => ({ StackResources: { member: resources(stack) } })),
-    'cloudformation:ListStackResources': ofStack((stack) => ({ StackResourceSummaries: { member: resources(stack) } })),
-    'cloudformation:DescribeStackResource': ofStack((stack, call) => {
+    'cloudformation:ListStacks': (call) => ({ StackSummaries: { member: activeStacks(call).map(describe) } }),
+    'cloudformation:DescribeStackResources': withStack((stack) => ({ StackResources: { member: resources(stack) } })),
+    'cloudformation:ListStackResources': withStack((stack) => ({
+      StackResourceSummaries: { member: resources(stack) },
+    })),
+    'cloudformation:DescribeStackResource': withStack((stack, call) => {
       const id = text(call, 'LogicalResourceId');
       const found = resources(stack).find((one) => one.LogicalResourceId === id);
       if (found !== undefined) return { StackResourceDetail: found };
-      throw new AwsRefusal('ValidationError', `Resource ${id} does not exist for stack ${stack.name}`);
+      throw new AwsApiError('ValidationError', `Resource ${id} does not exist for stack ${stack.name}`);
     }),
-    'cloudformation:DescribeStackEvents': ofStack((stack) => ({
+    'cloudformation:DescribeStackEvents': withStack((stack) => ({
       // The newest first.
       StackEvents: { member: stack.events.map((event, index) => describeEvent(stack, event, index)).reverse() },
     })),
     'cloudformation:ListExports': (call) => {
-      const exports = standing(call).flatMap(({ id, outputs }) =>
+      const exports = activeStacks(call).flatMap(({ id, outputs }) =>
         outputs.flatMap(({ exportName, value }) =>
           exportName === undefined ? [] : [{ ExportingStackId: id, Name: exportName, Value: value }],
         ),
       );
       return { Exports: { member: exports } };
     },
-    'cloudformation:DeleteStack': ofStack((stack) => (stack.status === GONE ? {} : accepted(deployment.delete(stack)))),
-    'cloudformation:CancelUpdateStack': ofStack((stack) => accepted(deployment.cancelUpdate(stack))),
-    'cloudformation:ContinueUpdateRollback': ofStack((stack) => accepted(deployment.continueRollback(stack))),
+    'cloudformation:DeleteStack': withStack((stack) =>
+      stack.status === DELETE_COMPLETE ? {} : accepted(deployment.delete(stack)),
+    ),
+    'cloudformation:CancelUpdateStack': withStack((stack) => accepted(deployment.cancelUpdate(stack))),
+    'cloudformation:ContinueUpdateRollback': withStack((stack) => accepted(deployment.continueRollback(stack))),
   };
 }
 
 /** Returns an empty response if the request is accepted, and converts a rejection to a ValidationError. */
-async function accepted(request: Promise<void>): Promise<AnswerValue> {
+async function accepted(request: Promise<void>): Promise<ResponseValue> {
   await request.catch((error: unknown) => {
-    throw new AwsRefusal('ValidationError', error instanceof Error ? error.message : String(error));
+    throw new AwsApiError('ValidationError', error instanceof Error ? error.message : String(error));
   });
   return {};
 }

@@ -3,19 +3,22 @@
  * Reference.
  */
 
-import { members } from '../../../operator/assembly.ts';
+import { asObject } from '../../../operator/assembly.ts';
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
 import { type AwsCall, text } from './call.ts';
-import type { Wanted } from './policy.ts';
+import type { RequiredPermission } from './policy.ts';
 
-export interface RightsFacts {
+export interface PermissionContext {
   readonly account: string;
   readonly registry: ResourceRegistry;
   /** Returns the tags of an EC2 resource. */
   readonly tagsOf: (id: string, region: string) => Promise<Readonly<Record<string, string>>>;
 }
 
-type Reader = (call: AwsCall, facts: RightsFacts) => readonly Partial<Wanted>[] | Promise<readonly Partial<Wanted>[]>;
+type Reader = (
+  call: AwsCall,
+  facts: PermissionContext,
+) => readonly Partial<RequiredPermission>[] | Promise<readonly Partial<RequiredPermission>[]>;
 
 /** Services whose IAM prefix differs from their signing name. */
 const PREFIXES: Readonly<Record<string, string>> = { monitoring: 'cloudwatch' };
@@ -29,10 +32,10 @@ const ACTIONS: Readonly<Record<string, string>> = {
 };
 
 /** Operations that require no permission. */
-const FREE = ['sts:GetCallerIdentity'];
+const ALWAYS_ALLOWED = ['sts:GetCallerIdentity'];
 
 /** EC2 Describe actions do not support resource-level permissions. */
-const ON_NOTHING = /^ec2:Describe/;
+const WILDCARD_RESOURCE_ONLY = /^ec2:Describe/;
 
 const READERS: Readonly<Record<string, Reader>> = {
   secretsmanager: (call, { registry, account }) => [
@@ -56,25 +59,28 @@ const READERS: Readonly<Record<string, Reader>> = {
     const below = stream === undefined ? '*' : `log-stream:${stream}`;
     return [{ resource: group && `arn:aws:logs:${call.region}:${account}:log-group:${group}:${below}` }];
   },
-  s3: (call) => [s3Right(call)],
-  es: searchRight,
-  ses: sesRights,
+  s3: (call) => [s3Permission(call)],
+  es: openSearchPermissions,
+  ses: sesPermissions,
 };
 
 /** @returns an empty array if the call requires no permission. */
-export async function wantedRights(call: AwsCall, facts: RightsFacts): Promise<readonly Wanted[]> {
+export async function requiredPermissions(
+  call: AwsCall,
+  facts: PermissionContext,
+): Promise<readonly RequiredPermission[]> {
   const operation = `${PREFIXES[call.service] ?? call.service}:${call.operation}`;
-  if (FREE.includes(operation)) return [];
+  if (ALWAYS_ALLOWED.includes(operation)) return [];
   const action = ACTIONS[operation] ?? operation;
-  if (ON_NOTHING.test(action)) return [{ action, resource: '*' }];
-  const rights = (await READERS[call.service]?.(call, facts)) ?? [{}];
-  return rights.map((right) => ({ action, resource: undefined, ...right }));
+  if (WILDCARD_RESOURCE_ONLY.test(action)) return [{ action, resource: '*' }];
+  const permissions = (await READERS[call.service]?.(call, facts)) ?? [{}];
+  return permissions.map((permission) => ({ action, resource: undefined, ...permission }));
 }
 
 /** Resolves a secret name to its ARN, including the six-character suffix that AWS appends. */
 function secretArn(
   id: string | undefined,
-  { registry, account, region }: Pick<RightsFacts, 'registry' | 'account'> & { readonly region: string },
+  { registry, account, region }: Pick<PermissionContext, 'registry' | 'account'> & { readonly region: string },
 ): string | undefined {
   if (id === undefined || id.startsWith('arn:')) return id;
   const secret = registry.ofType('AWS::SecretsManager::Secret').find(({ declared }) => declared['Name'] === id);
@@ -94,15 +100,17 @@ const EC2_KINDS: Readonly<Record<string, string>> = {
 /** A call that attaches one resource to another requires permission on both. */
 async function ec2Resources(
   call: AwsCall,
-  { account, registry, tagsOf }: RightsFacts,
-): Promise<readonly Partial<Wanted>[]> {
+  { account, registry, tagsOf }: PermissionContext,
+): Promise<readonly Partial<RequiredPermission>[]> {
   const { region } = call;
-  const rights = Object.entries(EC2_KINDS).map(async ([name, kind]): Promise<readonly Partial<Wanted>[]> => {
-    const id = text(call, name);
-    if (id === undefined) return [];
-    return [{ resource: `arn:aws:ec2:${region}:${account}:${kind}/${id}`, tags: await tagsOf(id, region) }];
-  });
-  const wanted = (await Promise.all(rights)).flat();
+  const permissions = Object.entries(EC2_KINDS).map(
+    async ([name, kind]): Promise<readonly Partial<RequiredPermission>[]> => {
+      const id = text(call, name);
+      if (id === undefined) return [];
+      return [{ resource: `arn:aws:ec2:${region}:${account}:${kind}/${id}`, tags: await tagsOf(id, region) }];
+    },
+  );
+  const wanted = (await Promise.all(permissions)).flat();
   const key = registry.byPhysicalId(text(call, 'VolumeId') ?? '', region)?.declared['KmsKeyId'];
   if (call.operation !== 'AttachVolume' || typeof key !== 'string') return wanted.length === 0 ? [{}] : wanted;
   // EC2 creates a grant on the volume's KMS key on behalf of the caller.
@@ -112,7 +120,11 @@ async function ec2Resources(
 }
 
 /** Supports both virtual-hosted-style and path-style requests. */
-function s3Right({ method, path, host }: AwsCall): Partial<Wanted> & Pick<Wanted, 'action'> {
+function s3Permission({
+  method,
+  path,
+  host,
+}: AwsCall): Partial<RequiredPermission> & Pick<RequiredPermission, 'action'> {
   const [, ofHost] = /^(.+)\.s3[.-][a-z0-9.-]*amazonaws\.com/.exec(host) ?? [];
   const [first = '', ...rest] = path.slice(1).split('/');
   const bucket = ofHost ?? first;
@@ -127,9 +139,12 @@ function s3Right({ method, path, host }: AwsCall): Partial<Wanted> & Pick<Wanted
 }
 
 /** Finds the OpenSearch domain by its endpoint. The request path is part of the resource ARN. */
-function searchRight({ method, path, host }: AwsCall, { account, registry }: RightsFacts): readonly Partial<Wanted>[] {
+function openSearchPermissions(
+  { method, path, host }: AwsCall,
+  { account, registry }: PermissionContext,
+): readonly Partial<RequiredPermission>[] {
   const domain = registry.ofType('AWS::OpenSearchService::Domain').find(({ declared, attributes }) => {
-    const own = members(declared['DomainEndpointOptions'])['CustomEndpoint'];
+    const own = asObject(declared['DomainEndpointOptions'])['CustomEndpoint'];
     return [own, attributes['DomainEndpoint']].includes(host.replace(/:\d+$/, ''));
   });
   const resource = domain && `arn:aws:es:${domain.stack.region}:${account}:domain/${domain.physicalId}${path}`;
@@ -138,7 +153,7 @@ function searchRight({ method, path, host }: AwsCall, { account, registry }: Rig
 }
 
 /** Sending email requires permission on the sender's domain identity and on the configuration set. */
-function sesRights(call: AwsCall, { account }: RightsFacts): readonly Partial<Wanted>[] {
+function sesPermissions(call: AwsCall, { account }: PermissionContext): readonly Partial<RequiredPermission>[] {
   const sender = text(call, 'FromEmailAddress');
   if (sender === undefined) return [{}];
   const address = /<(.+)>/.exec(sender)?.[1] ?? sender;

@@ -4,38 +4,38 @@
 
 import { join } from 'node:path';
 import type { Moto } from '../../moto/moto.ts';
-import { turns } from '../network/turns.ts';
-import type { Balancers, Network, TargetHealth, World } from '../world.ts';
+import { createSerialQueue } from '../network/turns.ts';
+import type { EmulatedAccount, LoadBalancers, Network, TargetHealth } from '../world.ts';
 import type { Timing } from './configuration.ts';
-import { type Balancer, readBalancers } from './declared.ts';
+import { type LoadBalancer, readLoadBalancers } from './declared.ts';
 import type { TargetsByGroup } from './held-targets.ts';
 import { type RunningBalancer, startBalancer } from './proxy.ts';
 import { readTargets } from './targets.ts';
 
 /** The sandbox has a private `/run`. */
 const FOLDER = '/run/balancers';
-const LOOK_EVERY_MS = 1000;
+const POLL_INTERVAL_MS = 1000;
 
-export interface BalancersOptions extends Partial<Timing> {
+export interface LoadBalancersOptions extends Partial<Timing> {
   readonly network: Network;
 }
 
-export async function openBalancers(
-  world: World,
-  { network, checksAsDeclared = false }: BalancersOptions,
-): Promise<Balancers> {
+export async function startLoadBalancers(
+  world: EmulatedAccount,
+  { network, checksAsDeclared = false }: LoadBalancersOptions,
+): Promise<LoadBalancers> {
   const proxies = new Map<string, RunningBalancer>();
   let health: readonly TargetHealth[] = [];
   /** Prevents health polling while a proxy is being reconfigured. */
-  const inTurn = turns();
+  const enqueue = createSerialQueue();
 
-  const start = async (balancer: Balancer): Promise<RunningBalancer> => {
+  const start = async (balancer: LoadBalancer): Promise<RunningBalancer> => {
     await network.addHost(balancer.name, balancer.links);
     const folder = join(FOLDER, balancer.name);
     return startBalancer(balancer, { folder, authority: world.authority, timing: { checksAsDeclared } });
   };
-  const follow = async () => {
-    const balancers = readBalancers(world.registry);
+  const reconcile = async () => {
+    const balancers = readLoadBalancers(world.registry);
     const gone = [...proxies].filter(([name]) => !balancers.some((one) => one.name === name));
     for (const [name, proxy] of gone) {
       await proxy.close();
@@ -51,22 +51,22 @@ export async function openBalancers(
       }),
     );
   };
-  const look = async () => {
-    health = (await Promise.all([...proxies.values()].map((proxy) => proxy.look()))).flat();
+  const pollHealth = async () => {
+    health = (await Promise.all([...proxies.values()].map((proxy) => proxy.pollHealth()))).flat();
   };
 
-  await inTurn(follow);
-  await inTurn(look);
+  await enqueue(reconcile);
+  await enqueue(pollHealth);
   const timer = setInterval(
-    () => void inTurn(look).catch((error) => console.error(`load balancers: ${error}`)),
-    LOOK_EVERY_MS,
+    () => void enqueue(pollHealth).catch((error) => console.error(`load balancers: ${error}`)),
+    POLL_INTERVAL_MS,
   );
   return {
-    refresh: () => inTurn(follow),
+    refresh: () => enqueue(reconcile),
     health: () => health,
     close: async () => {
       clearInterval(timer);
-      await inTurn(async () => {
+      await enqueue(async () => {
         await Promise.all([...proxies.values()].map((proxy) => proxy.close()));
         for (const name of proxies.keys()) await network.removeHost(name);
         proxies.clear();
@@ -76,7 +76,7 @@ export async function openBalancers(
 }
 
 /** Returns the registered targets by region. */
-async function targetsOf(moto: Moto, balancers: readonly Balancer[]): Promise<ReadonlyMap<string, TargetsByGroup>> {
+async function targetsOf(moto: Moto, balancers: readonly LoadBalancer[]): Promise<ReadonlyMap<string, TargetsByGroup>> {
   const regions = [...new Set(balancers.map(({ region }) => region))].map(async (region) => {
     const groups = balancers.filter((one) => one.region === region).flatMap((one) => one.groups);
     return [region, await readTargets(moto, region, groups)] as const;

@@ -3,13 +3,13 @@
  * retried on another target.
  */
 
-import type { Action, Balancer, HealthCheck, Listener, TargetGroup } from './declared.ts';
+import type { Action, HealthCheck, Listener, LoadBalancer, TargetGroup } from './declared.ts';
 
 /**
  * Divisor for the health check intervals in the templates, which would add up to 30 s to every start, kill and deploy.
  * At a fifth of the interval, a check still finishes before the next one starts.
  */
-export const CHECKS_QUICKER = 5;
+export const HEALTH_CHECK_SPEEDUP = 5;
 /**
  * The minimum ALB health check interval. A shorter interval would understate the recovery time after a zone outage, and
  * fail on a busy host.
@@ -54,12 +54,12 @@ export function nameOfTarget({ address, port }: Target): string {
 /**
  * Names the backend with all of a group's targets. AWS fails open: if no target is healthy, it routes to all of them.
  */
-export function allOf(group: string): string {
+export function failOpenBackend(group: string): string {
   return `${group}-all`;
 }
 
 /** The response for an unreachable target. The marker header distinguishes it from a target's own response. */
-export const UNREACHED = [
+export const UNREACHABLE_RESPONSE = [
   'HTTP/1.1 502 Bad Gateway',
   'Server: awselb/2.0',
   'X-Rehearsal-Unreached: yes',
@@ -72,8 +72,8 @@ export const UNREACHED = [
 /**
  * @param targets keyed by target group name. Empty on the first start, when targets are added through the runtime API.
  */
-export function configurationOf(
-  balancer: Balancer,
+export function renderHaproxyConfig(
+  balancer: LoadBalancer,
   files: Files,
   timing: Timing,
   targets: ReadonlyMap<string, readonly Target[]> = new Map(),
@@ -106,13 +106,13 @@ export function configurationOf(
   return `${sections.map((lines) => lines.join('\n  ')).join('\n\n')}\n`;
 }
 
-function frontend(balancer: Balancer, listener: Listener, files: Files): readonly string[] {
-  const { port, protocol, rules, otherwise } = listener;
+function frontend(balancer: LoadBalancer, listener: Listener, files: Files): readonly string[] {
+  const { port, protocol, rules, defaultAction } = listener;
   const tls = protocol === 'HTTPS' ? ` ssl crt ${files.certificate(port)} alpn h2,http/1.1` : '';
   const head = [`frontend port-${port}`, ...balancer.links.map(({ address }) => `bind ${address}:${port}${tls}`)];
-  if (protocol === 'TCP') return [...head, ...decide(otherwise, '')];
-  const decisions = [otherwise, ...rules.map(({ action }) => action)].flatMap((action, index) =>
-    decide(action, `{ var(txn.rule) -m int ${index} }`),
+  if (protocol === 'TCP') return [...head, ...actionDirectives(defaultAction, '')];
+  const directives = [defaultAction, ...rules.map(({ action }) => action)].flatMap((action, index) =>
+    actionDirectives(action, `{ var(txn.rule) -m int ${index} }`),
   );
   return [
     ...head,
@@ -125,12 +125,12 @@ function frontend(balancer: Balancer, listener: Listener, files: Files): readonl
       )
       .reverse(),
     // HAProxy evaluates http-request rules before use_backend rules, and expects them in that order.
-    ...decisions.filter((line) => line.startsWith('http-request')),
-    ...decisions.filter((line) => line.startsWith('use_backend')),
+    ...directives.filter((line) => line.startsWith('http-request')),
+    ...directives.filter((line) => line.startsWith('use_backend')),
   ];
 }
 
-function headers({ dropsInvalidHeaders }: Balancer, { port, protocol }: Listener): readonly string[] {
+function headers({ dropsInvalidHeaders }: LoadBalancer, { port, protocol }: Listener): readonly string[] {
   return [
     'http-request set-var(txn.began) date(0,ms)',
     ...(dropsInvalidHeaders ? ['http-request del-header "[^-A-Za-z0-9]" -m reg'] : []),
@@ -145,17 +145,17 @@ function headers({ dropsInvalidHeaders }: Balancer, { port, protocol }: Listener
   ];
 }
 
-/** @param fits the HAProxy condition for this action, or an empty string if the action is unconditional. */
-function decide(action: Action, fits: string): readonly string[] {
-  const only = fits === '' ? '' : ` if ${fits}`;
+/** @param condition the HAProxy condition for this action, or an empty string if the action is unconditional. */
+function actionDirectives(action: Action, condition: string): readonly string[] {
+  const only = condition === '' ? '' : ` if ${condition}`;
   switch (action.type) {
     case 'forward':
       return [
         // During a reload, the old process reports zero servers but still has requests to route.
         ...[`{ nbsrv(${action.group}) gt 0 }`, '{ stopping }'].map(
-          (has) => `use_backend ${action.group} if ${[fits, has].join(' ').trim()}`,
+          (has) => `use_backend ${action.group} if ${[condition, has].join(' ').trim()}`,
         ),
-        `use_backend ${allOf(action.group)}${only}`,
+        `use_backend ${failOpenBackend(action.group)}${only}`,
       ];
     case 'redirect': {
       const place = `${action.protocol.toLowerCase()}://%[req.hdr(host),field(1,:)]:${action.port}%[pathq]`;
@@ -173,11 +173,11 @@ function backends(
   group: TargetGroup,
   { files, timing, targets }: { readonly files: Files; readonly timing: Timing; readonly targets: readonly Target[] },
 ): readonly (readonly string[])[] {
-  const { name, protocol, check, takesLeastBusy } = group;
+  const { name, protocol, check, usesLeastOutstandingRequests } = group;
   // An NLB selects a target by flow hash, which is effectively random.
-  const balance = protocol === 'TCP' ? 'random(1)' : takesLeastBusy ? 'leastconn' : 'roundrobin';
-  const answers = protocol === 'TCP' ? [] : unreachedAnswers(files);
-  const all = allOf(name);
+  const balance = protocol === 'TCP' ? 'random(1)' : usesLeastOutstandingRequests ? 'leastconn' : 'roundrobin';
+  const errorDirectives = protocol === 'TCP' ? [] : unreachableDirectives(files);
+  const all = failOpenBackend(name);
   const servers = (isChecked: boolean) =>
     targets.map((target) => `server ${nameOfTarget(target)} ${serverOptions(group, target, timing, isChecked)}`);
   return [
@@ -185,8 +185,8 @@ function backends(
       `backend ${name}`,
       `balance ${balance}`,
       `timeout check ${check.timeoutSeconds}s`,
-      ...askHealth(check),
-      ...answers,
+      ...healthCheckDirectives(check),
+      ...errorDirectives,
       ...servers(true),
     ],
     [
@@ -197,14 +197,14 @@ function backends(
         : [
             `http-request return status 503 content-type text/html string "<h1>No targets.</h1>" hdr Server awselb/2.0 if { nbsrv(${all}) eq 0 }`,
           ]),
-      ...answers,
+      ...errorDirectives,
       ...servers(false),
     ],
   ];
 }
 
 /** An ALB returns 502 if the target refuses the connection, and 504 if the connection times out. */
-function unreachedAnswers({ unreached }: Files): readonly string[] {
+function unreachableDirectives({ unreached }: Files): readonly string[] {
   const header = 'X-Rehearsal-Unreached';
   return [
     `errorfile 503 ${unreached}`,
@@ -213,7 +213,7 @@ function unreachedAnswers({ unreached }: Files): readonly string[] {
   ];
 }
 
-function askHealth({ protocol, path, codes }: HealthCheck): readonly string[] {
+function healthCheckDirectives({ protocol, path, codes }: HealthCheck): readonly string[] {
   if (protocol === 'TCP') return [];
   return [
     'option httpchk',
@@ -233,7 +233,7 @@ export function serverOptions(
     `${address}:${port}`,
     ...(protocol === 'HTTPS' ? ['ssl verify none'] : []),
     ...(isChecked
-      ? [`check inter ${checkEveryMs(check, timing)} rise ${check.healthyAfter} fall ${check.unhealthyAfter}`]
+      ? [`check inter ${healthCheckIntervalMs(check, timing)} rise ${check.healthyAfter} fall ${check.unhealthyAfter}`]
       : []),
     // Without this option, servers added at run time are checked without TLS.
     ...(isChecked && check.protocol === 'HTTPS' ? ['check-ssl verify none'] : []),
@@ -243,10 +243,10 @@ export function serverOptions(
   ].join(' ');
 }
 
-export function checkEveryMs({ intervalSeconds }: HealthCheck, { checksAsDeclared }: Timing): number {
+export function healthCheckIntervalMs({ intervalSeconds }: HealthCheck, { checksAsDeclared }: Timing): number {
   const declaredMs = intervalSeconds * 1000;
   if (checksAsDeclared) return declaredMs;
-  return Math.max(Math.round(declaredMs / CHECKS_QUICKER), Math.min(declaredMs, CHECK_MS_MIN));
+  return Math.max(Math.round(declaredMs / HEALTH_CHECK_SPEEDUP), Math.min(declaredMs, CHECK_MS_MIN));
 }
 
 function pattern(paths: readonly string[]): string {

@@ -4,14 +4,14 @@ import { once } from 'node:events';
 import { createConnection } from 'node:net';
 import { text } from 'node:stream/consumers';
 
-const ANSWER_MS_MAX = 10_000;
+const RESPONSE_TIMEOUT_MS = 10_000;
 /** The `show stat` type filter that selects servers. */
 const SERVERS = 4;
 
 /** Sends commands, which HAProxy runs in order, and returns their output. */
 export async function command(socket: string, ...commands: readonly string[]): Promise<string> {
   const connection = createConnection(socket);
-  connection.setTimeout(ANSWER_MS_MAX, () => connection.destroy(new Error(`${socket} did not respond`)));
+  connection.setTimeout(RESPONSE_TIMEOUT_MS, () => connection.destroy(new Error(`${socket} did not respond`)));
   try {
     await once(connection, 'connect');
     connection.write(`${commands.join(';')}\n`);

@@ -1,11 +1,11 @@
 /** Reads load balancers, listeners and target groups from the deployed templates. */
 
-import { items, members, type Properties, type TemplateValue } from '../../../operator/assembly.ts';
+import { asArray, asObject, type Properties, type TemplateValue } from '../../../operator/assembly.ts';
 import type { CreatedResource, ResourceRegistry } from '../../trial/resource-registry.ts';
 import type { Link } from '../world.ts';
 import { balancerLinks } from './links.ts';
 
-export interface Balancer {
+export interface LoadBalancer {
   /** The display name and network namespace name, such as `webhead-balancer.us-east-1`. */
   readonly name: string;
   readonly region: string;
@@ -28,7 +28,7 @@ export interface Listener {
   readonly certificateNames: readonly string[];
   /** The first matching rule applies. */
   readonly rules: readonly Rule[];
-  readonly otherwise: Action;
+  readonly defaultAction: Action;
 }
 
 export interface Rule {
@@ -52,9 +52,9 @@ export interface TargetGroup {
   /** The target group name, which is unique per region. */
   readonly name: string;
   readonly protocol: 'HTTP' | 'HTTPS' | 'TCP';
-  readonly takesLeastBusy: boolean;
+  readonly usesLeastOutstandingRequests: boolean;
   /** How long in-flight requests may continue after a target is deregistered. */
-  readonly leavesSeconds: number;
+  readonly deregistrationDelaySeconds: number;
   readonly check: HealthCheck;
 }
 
@@ -75,7 +75,7 @@ export interface HealthCheck {
  * Reads all load balancers.
  * @throws RangeError for a feature that the proxy cannot emulate.
  */
-export function readBalancers(registry: ResourceRegistry): readonly Balancer[] {
+export function readLoadBalancers(registry: ResourceRegistry): readonly LoadBalancer[] {
   const ofBalancer = (type: string, balancer: CreatedResource) =>
     registry.ofType(type).filter(({ declared }) => declared['LoadBalancerArn'] === balancer.physicalId);
   return registry.ofType('AWS::ElasticLoadBalancingV2::LoadBalancer').map((balancer) => {
@@ -86,7 +86,7 @@ export function readBalancers(registry: ResourceRegistry): readonly Balancer[] {
     );
     const groups = new Set(
       listeners
-        .flatMap(({ rules, otherwise }) => [otherwise, ...rules.map((rule) => rule.action)])
+        .flatMap(({ rules, defaultAction }) => [defaultAction, ...rules.map((rule) => rule.action)])
         .flatMap((action) => (action.type === 'forward' ? [action.group] : [])),
     );
     return {
@@ -116,7 +116,7 @@ export function readableName(id: string): string {
 
 function readListener(registry: ResourceRegistry, listener: CreatedResource): Listener {
   const { Port: port, Protocol: protocol, Certificates: certificates, DefaultActions: actions } = listener.declared;
-  const arns = items(certificates).map((one) => String(members(one)['CertificateArn']));
+  const arns = asArray(certificates).map((one) => String(asObject(one)['CertificateArn']));
   return {
     port: Number(port),
     protocol: oneOf(['HTTP', 'HTTPS', 'TCP'], protocol, 'protocol of a listener'),
@@ -126,10 +126,10 @@ function readListener(registry: ResourceRegistry, listener: CreatedResource): Li
       .filter(({ declared }) => declared['ListenerArn'] === listener.physicalId)
       .sort((one, other) => Number(one.declared['Priority']) - Number(other.declared['Priority']))
       .map(({ declared }) => ({
-        paths: items(declared['Conditions']).flatMap(pathsOf),
+        paths: asArray(declared['Conditions']).flatMap(pathsOf),
         action: readAction(declared['Actions']),
       })),
-    otherwise: readAction(actions),
+    defaultAction: readAction(actions),
   };
 }
 
@@ -138,21 +138,21 @@ export function certificateNames(registry: ResourceRegistry, arn: string, region
   const certificate = registry.byPhysicalId(arn, region);
   if (certificate === undefined) throw new RangeError(`no template has the certificate ${arn}`);
   const { DomainName: name, SubjectAlternativeNames: others } = certificate.declared;
-  return [...new Set([name, ...items(others)].map(String))];
+  return [...new Set([name, ...asArray(others)].map(String))];
 }
 
 function pathsOf(condition: TemplateValue): readonly string[] {
-  const { Field: field, PathPatternConfig: config, Values: values } = members(condition);
+  const { Field: field, PathPatternConfig: config, Values: values } = asObject(condition);
   oneOf(['path-pattern'], field, 'condition of a listener rule');
-  return items(members(config)['Values'] ?? values).map(String);
+  return asArray(asObject(config)['Values'] ?? values).map(String);
 }
 
 function readAction(actions: TemplateValue | undefined): Action {
-  const [action] = items(actions).map(members);
+  const [action] = asArray(actions).map(asObject);
   const type = oneOf(['forward', 'redirect', 'fixed-response'], action?.['Type'], 'action of a listener');
   if (type === 'forward') return { type, group: nameOfGroup(String(action?.['TargetGroupArn'])) };
   if (type === 'redirect') {
-    const { Protocol: protocol, Port: port, StatusCode: status, ...others } = members(action?.['RedirectConfig']);
+    const { Protocol: protocol, Port: port, StatusCode: status, ...others } = asObject(action?.['RedirectConfig']);
     if (Object.keys(others).length > 0)
       throw new RangeError(`redirect: got ${Object.keys(others)}, allowed: Protocol, Port, StatusCode`);
     return { type, protocol: String(protocol), port: String(port), status: status === 'HTTP_301' ? 301 : 302 };
@@ -161,7 +161,7 @@ function readAction(actions: TemplateValue | undefined): Action {
     StatusCode: status,
     ContentType: contentType = 'text/plain',
     MessageBody: body = '',
-  } = members(action?.['FixedResponseConfig']);
+  } = asObject(action?.['FixedResponseConfig']);
   return { type, status: Number(status), contentType: String(contentType), body: String(body) };
 }
 
@@ -172,8 +172,8 @@ function readGroup({ physicalId, declared }: CreatedResource): TargetGroup {
     arn: physicalId,
     name: nameOfGroup(physicalId),
     protocol,
-    takesLeastBusy: attributes['load_balancing.algorithm.type'] === 'least_outstanding_requests',
-    leavesSeconds: Number(attributes['deregistration_delay.timeout_seconds'] ?? 300),
+    usesLeastOutstandingRequests: attributes['load_balancing.algorithm.type'] === 'least_outstanding_requests',
+    deregistrationDelaySeconds: Number(attributes['deregistration_delay.timeout_seconds'] ?? 300),
     check: readCheck(declared, protocol),
   };
 }
@@ -188,7 +188,7 @@ function readCheck(declared: Properties, protocol: TargetGroup['protocol']): Hea
     protocol: own,
     path: String(declared['HealthCheckPath'] ?? '/'),
     port: Number.isNaN(port) ? undefined : port,
-    codes: String(members(declared['Matcher'])['HttpCode'] ?? '200'),
+    codes: String(asObject(declared['Matcher'])['HttpCode'] ?? '200'),
     intervalSeconds: Number(declared['HealthCheckIntervalSeconds'] ?? 30),
     timeoutSeconds: Number(declared['HealthCheckTimeoutSeconds'] ?? timeoutSeconds),
     healthyAfter: Number(declared['HealthyThresholdCount'] ?? 5),
@@ -197,7 +197,7 @@ function readCheck(declared: Properties, protocol: TargetGroup['protocol']): Hea
 }
 
 function attributesOf(list: TemplateValue | undefined): Properties {
-  return Object.fromEntries(items(list).map((one) => [String(members(one)['Key']), members(one)['Value'] ?? null]));
+  return Object.fromEntries(asArray(list).map((one) => [String(asObject(one)['Key']), asObject(one)['Value'] ?? null]));
 }
 
 function nameOfGroup(arn: string): string {

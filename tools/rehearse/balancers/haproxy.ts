@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { command } from './control.ts';
 
-const START_MS_MAX = 20_000;
+const START_TIMEOUT_MS = 20_000;
 const POLL_MS = 50;
-const STOP_MS_MAX = 5_000;
+const STOP_TIMEOUT_MS = 5_000;
 /** How much of the end of HAProxy's output to include in an error. */
 const PRINTED_CHARACTERS = 2_000;
 
@@ -19,7 +19,7 @@ export interface Haproxy {
   stop(): Promise<void>;
 }
 
-interface Place {
+interface HaproxyOptions {
   /** The directory for the configuration and log files. */
   readonly folder: string;
   /** The runtime API socket named in the configuration. */
@@ -31,31 +31,34 @@ interface Place {
 }
 
 /** @throws Error with HAProxy's output if it fails to start. */
-export async function startHaproxy(text: string, { folder, control, namespace, earlier }: Place): Promise<Haproxy> {
-  const [file, printed] = [join(folder, 'haproxy.cfg'), join(folder, 'haproxy.log')];
+export async function startHaproxy(
+  text: string,
+  { folder, control, namespace, earlier }: HaproxyOptions,
+): Promise<Haproxy> {
+  const [file, logFile] = [join(folder, 'haproxy.cfg'), join(folder, 'haproxy.log')];
   await writeFile(file, text);
-  const output = openSync(printed, 'a');
+  const output = openSync(logFile, 'a');
   const enter = namespace === undefined ? [] : ['nsenter', `--net=/run/netns/${namespace}`];
   const takeOver = earlier === undefined ? [] : ['-x', control, '-sf', String(earlier.pid)];
   const [program = '', ...parameters] = [...enter, 'haproxy', '-db', '-f', file, ...takeOver];
   const server = spawn(program, parameters, { stdio: ['ignore', output, output] });
   closeSync(output);
-  const ended = Promise.race([once(server, 'exit'), once(server, 'error')]).then(() => 'ended' as const);
-  ended.catch(() => undefined);
+  const exited = Promise.race([once(server, 'exit'), once(server, 'error')]).then(() => 'ended' as const);
+  exited.catch(() => undefined);
   const stop = async () => {
     server.kill('SIGTERM');
-    const timer = setTimeout(() => server.kill('SIGKILL'), STOP_MS_MAX);
-    await ended.catch(() => undefined);
+    const timer = setTimeout(() => server.kill('SIGKILL'), STOP_TIMEOUT_MS);
+    await exited.catch(() => undefined);
     clearTimeout(timer);
   };
-  const endsAt = Date.now() + START_MS_MAX;
+  const deadline = Date.now() + START_TIMEOUT_MS;
   for (;;) {
-    const answer = await command(control, 'show info').catch(() => '');
-    if (answer.split('\n').includes(`Pid: ${server.pid}`)) return { pid: server.pid, stop };
-    const state = await Promise.race([ended, wait(POLL_MS)]).catch(() => 'ended');
-    if (state !== 'ended' && Date.now() < endsAt) continue;
+    const response = await command(control, 'show info').catch(() => '');
+    if (response.split('\n').includes(`Pid: ${server.pid}`)) return { pid: server.pid, stop };
+    const state = await Promise.race([exited, wait(POLL_MS)]).catch(() => 'ended');
+    if (state !== 'ended' && Date.now() < deadline) continue;
     await stop();
-    const last = (await readFile(printed, 'utf8')).slice(-PRINTED_CHARACTERS);
+    const last = (await readFile(logFile, 'utf8')).slice(-PRINTED_CHARACTERS);
     throw new Error(`haproxy did not start with ${file}. Output:\n${last}`);
   }
 }

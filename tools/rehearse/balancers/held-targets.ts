@@ -3,7 +3,14 @@
  */
 
 import type { TargetHealth } from '../world.ts';
-import { allOf, checkEveryMs, nameOfTarget, serverOptions, type Target, type Timing } from './configuration.ts';
+import {
+  failOpenBackend,
+  healthCheckIntervalMs,
+  nameOfTarget,
+  serverOptions,
+  type Target,
+  type Timing,
+} from './configuration.ts';
 import { command, readServers } from './control.ts';
 import type { TargetGroup } from './declared.ts';
 
@@ -15,89 +22,92 @@ export interface RegisteredTarget extends Target {
 /** Keyed by target group name. */
 export type TargetsByGroup = ReadonlyMap<string, readonly RegisteredTarget[]>;
 
-export interface HeldTargets {
+export interface TargetTracker {
   /** Registers a group's new targets and starts draining the deregistered ones. */
-  follow(group: TargetGroup, targets: readonly RegisteredTarget[]): Promise<void>;
+  reconcile(group: TargetGroup, targets: readonly RegisteredTarget[]): Promise<void>;
   /** Returns target health, and removes targets that have finished draining. */
-  look(): Promise<readonly TargetHealth[]>;
+  pollHealth(): Promise<readonly TargetHealth[]>;
   /** Returns the targets that are not draining, for the configuration of a reloaded process. */
-  staying(): TargetsByGroup;
+  activeTargets(): TargetsByGroup;
   /** After a reload, drops draining targets and the targets of removed groups. */
-  forgetOthers(groups: readonly TargetGroup[]): void;
+  prune(groups: readonly TargetGroup[]): void;
 }
 
-interface Held {
+interface TrackedTarget {
   readonly group: TargetGroup;
   readonly target: RegisteredTarget;
   readonly since: number;
   wasUp: boolean;
   /** When a draining target is removed, even with requests in flight. An idle target is removed sooner. */
-  leavesAt: number | undefined;
+  drainDeadline: number | undefined;
 }
 
 const ADDED = 'New server registered.';
 
-export function holdTargets(socket: string, timing: Timing): HeldTargets {
-  const held = new Map<string, Held>();
-  const stayingOnes = () => [...held.values()].filter(({ leavesAt }) => leavesAt === undefined);
+export function createTargetTracker(socket: string, timing: Timing): TargetTracker {
+  const tracked = new Map<string, TrackedTarget>();
+  const activeEntries = () => [...tracked.values()].filter(({ drainDeadline }) => drainDeadline === undefined);
 
-  const take = async (group: TargetGroup, target: RegisteredTarget) => {
+  const register = async (group: TargetGroup, target: RegisteredTarget) => {
     const key = keyOf(group, target);
-    const own = held.get(key);
-    if (own?.leavesAt === undefined && own?.target.id === target.id) return;
-    const whole = `${allOf(group.name)}/${nameOfTarget(target)}`;
+    const own = tracked.get(key);
+    if (own?.drainDeadline === undefined && own?.target.id === target.id) return;
+    const failOpenServer = `${failOpenBackend(group.name)}/${nameOfTarget(target)}`;
     if (own === undefined) {
-      await order(socket, `add server ${key} ${serverOptions(group, target, timing, true)}`, ADDED);
-      await order(socket, `add server ${whole} ${serverOptions(group, target, timing, false)}`, ADDED);
+      await runChecked(socket, `add server ${key} ${serverOptions(group, target, timing, true)}`, ADDED);
+      await runChecked(socket, `add server ${failOpenServer} ${serverOptions(group, target, timing, false)}`, ADDED);
     }
     // HAProxy treats a newly enabled server as healthy. Mark it down first, so that it must pass its checks before it
     // receives requests.
     const steps = ['state drain', 'health down', 'state ready'].map((step) => `set server ${key} ${step}`);
-    await order(socket, [`enable health ${key}`, ...steps, `set server ${whole} state ready`].join(';'));
-    held.set(key, { group, target, since: Date.now(), wasUp: false, leavesAt: undefined });
+    await runChecked(socket, [`enable health ${key}`, ...steps, `set server ${failOpenServer} state ready`].join(';'));
+    tracked.set(key, { group, target, since: Date.now(), wasUp: false, drainDeadline: undefined });
   };
-  const takeOut = async (one: Held) => {
-    const backends = [one.group.name, allOf(one.group.name)];
+  const drain = async (one: TrackedTarget) => {
+    const backends = [one.group.name, failOpenBackend(one.group.name)];
     const steps = backends.map((backend) => `set server ${backend}/${nameOfTarget(one.target)} state drain`);
-    await order(socket, steps.join(';'));
-    one.leavesAt = Date.now() + one.group.leavesSeconds * 1000;
+    await runChecked(socket, steps.join(';'));
+    one.drainDeadline = Date.now() + one.group.deregistrationDelaySeconds * 1000;
   };
-  const letGo = async (key: string, { group, target }: Held) => {
-    const answers = [group.name, allOf(group.name)].map((backend) => {
+  const remove = async (key: string, { group, target }: TrackedTarget) => {
+    const responses = [group.name, failOpenBackend(group.name)].map((backend) => {
       const server = `${backend}/${nameOfTarget(target)}`;
       const steps = [`set server ${server} state maint`, `shutdown sessions server ${server}`, `del server ${server}`];
       return command(socket, ...steps);
     });
     // HAProxy rejects the deletion while a connection is closing. The next poll retries.
-    if ((await Promise.all(answers)).every((answer) => /Server deleted|No such server/.test(answer))) held.delete(key);
+    if ((await Promise.all(responses)).every((response) => /Server deleted|No such server/.test(response)))
+      tracked.delete(key);
   };
 
   return {
-    follow: async (group, targets) => {
-      for (const target of targets) await take(group, target);
+    reconcile: async (group, targets) => {
+      for (const target of targets) await register(group, target);
       const names = new Set(targets.map((target) => keyOf(group, target)));
-      const gone = stayingOnes().filter((one) => one.group.name === group.name && !names.has(keyOf(group, one.target)));
-      for (const one of gone) await takeOut(one);
+      const gone = activeEntries().filter(
+        (one) => one.group.name === group.name && !names.has(keyOf(group, one.target)),
+      );
+      for (const one of gone) await drain(one);
     },
-    look: async () => {
+    pollHealth: async () => {
       const servers = await readServers(socket);
-      for (const [key, one] of held) {
+      for (const [key, one] of tracked) {
         one.wasUp ||= servers.get(key)?.isUp === true;
-        if (one.leavesAt === undefined) continue;
-        const isBusy = [key, `${allOf(one.group.name)}/${nameOfTarget(one.target)}`].some(
+        if (one.drainDeadline === undefined) continue;
+        const isBusy = [key, `${failOpenBackend(one.group.name)}/${nameOfTarget(one.target)}`].some(
           (server) => (servers.get(server)?.busyWith ?? 0) > 0,
         );
-        if (!isBusy || one.leavesAt < Date.now()) await letGo(key, one);
+        if (!isBusy || one.drainDeadline < Date.now()) await remove(key, one);
       }
-      return [...held].map(([key, one]) => healthOf(one, servers.get(key)?.isUp === true, timing));
+      return [...tracked].map(([key, one]) => healthOf(one, servers.get(key)?.isUp === true, timing));
     },
-    staying: () => {
-      const byGroup = Map.groupBy(stayingOnes(), ({ group }) => group.name);
+    activeTargets: () => {
+      const byGroup = Map.groupBy(activeEntries(), ({ group }) => group.name);
       return new Map([...byGroup].map(([name, own]) => [name, own.map(({ target }) => target)]));
     },
-    forgetOthers: (groups) => {
-      for (const [key, { group, leavesAt }] of held) {
-        if (leavesAt !== undefined || !groups.some(({ name }) => name === group.name)) held.delete(key);
+    prune: (groups) => {
+      for (const [key, { group, drainDeadline }] of tracked) {
+        if (drainDeadline !== undefined || !groups.some(({ name }) => name === group.name)) tracked.delete(key);
       }
     },
   };
@@ -107,15 +117,19 @@ function keyOf({ name }: TargetGroup, target: Target): string {
   return `${name}/${nameOfTarget(target)}`;
 }
 
-function healthOf({ group, target, since, wasUp, leavesAt }: Held, isUp: boolean, timing: Timing): TargetHealth {
+function healthOf(
+  { group, target, since, wasUp, drainDeadline }: TrackedTarget,
+  isUp: boolean,
+  timing: Timing,
+): TargetHealth {
   const place = { targetGroupArn: group.arn, targetId: target.id, port: target.port };
-  if (leavesAt !== undefined) return { ...place, state: 'draining' };
-  const isNew = !wasUp && Date.now() - since < checkEveryMs(group.check, timing) * group.check.unhealthyAfter;
+  if (drainDeadline !== undefined) return { ...place, state: 'draining' };
+  const isNew = !wasUp && Date.now() - since < healthCheckIntervalMs(group.check, timing) * group.check.unhealthyAfter;
   const state = isUp ? 'healthy' : isNew ? 'initial' : 'unhealthy';
   return { ...place, state };
 }
 
-async function order(socket: string, text: string, wanted = ''): Promise<void> {
-  const answer = await command(socket, text);
-  if (answer !== wanted) throw new Error(`HAProxy returned "${answer}" for ${text}`);
+async function runChecked(socket: string, text: string, wanted = ''): Promise<void> {
+  const response = await command(socket, text);
+  if (response !== wanted) throw new Error(`HAProxy returned "${response}" for ${text}`);
 }

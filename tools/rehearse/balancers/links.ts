@@ -1,7 +1,7 @@
 /** Assigns VPC addresses to load balancers and other AWS-managed resources. */
 
 import { createHash } from 'node:crypto';
-import { items, members } from '../../../operator/assembly.ts';
+import { asArray, asObject } from '../../../operator/assembly.ts';
 import { covers, prefixLength } from '../../topology/cidr.ts';
 import type { CreatedResource, ResourceRegistry } from '../../trial/resource-registry.ts';
 import { addressAt, awsAddresses } from '../network/aws-addresses.ts';
@@ -13,13 +13,13 @@ import type { Link } from '../world.ts';
  */
 export function balancerLinks(registry: ResourceRegistry, balancer: CreatedResource): readonly Link[] {
   const { Subnets: subnets, SubnetMappings: mappings, SecurityGroups: groups, Scheme: scheme } = balancer.declared;
-  const literal = items(mappings).map(members);
-  const subnetIds = [...items(subnets), ...literal.map(({ SubnetId: id }) => id)].map(String);
+  const literal = asArray(mappings).map(asObject);
+  const subnetIds = [...asArray(subnets), ...literal.map(({ SubnetId: id }) => id)].map(String);
   return subnetIds.map((subnetId) => {
     const address = literal.find(({ SubnetId: id }) => id === subnetId)?.['PrivateIPv4Address'];
     return linkOf(registry, balancer, {
       subnetId,
-      securityGroupIds: items(groups).map(String),
+      securityGroupIds: asArray(groups).map(String),
       isPublic: scheme === 'internet-facing',
       ...(typeof address === 'string' && { address }),
     });
@@ -54,7 +54,7 @@ function freeAddress(registry: ResourceRegistry, owner: CreatedResource, subnetI
   const choices = Array.from({ length: half - 1 }, (_, index) => addressAt(cidr, half + index));
   const taken = new Set(awsAddresses(registry).values());
   for (const other of ownersIn(registry, subnetId, region)) {
-    const first = choiceOf(other, choices.length);
+    const first = hashIndex(other, choices.length);
     const address = [...choices.slice(first), ...choices.slice(0, first)].find(
       (one) => !taken.has(one) && !reserved.some((range) => covers(range, one)),
     );
@@ -70,14 +70,14 @@ function ownersIn(registry: ResourceRegistry, subnetId: string, region: string):
   return registry.resources.filter(({ stack, resource, declared }) => {
     if (stack.region !== region) return false;
     if (resource.Type === 'AWS::OpenSearchService::Domain')
-      return items(members(declared['VPCOptions'])['SubnetIds']).includes(subnetId);
+      return asArray(asObject(declared['VPCOptions'])['SubnetIds']).includes(subnetId);
     return (
-      resource.Type === 'AWS::ElasticLoadBalancingV2::LoadBalancer' && items(declared['Subnets']).includes(subnetId)
+      resource.Type === 'AWS::ElasticLoadBalancingV2::LoadBalancer' && asArray(declared['Subnets']).includes(subnetId)
     );
   });
 }
 
-function choiceOf({ stack, id }: CreatedResource, choices: number): number {
+function hashIndex({ stack, id }: CreatedResource, choices: number): number {
   return createHash('sha256').update(`${stack.name}/${id}`).digest().readUInt32BE() % choices;
 }
 

@@ -1,6 +1,6 @@
 /** Reads the load balancer targets that Auto Scaling, a template or an API call registered in moto. */
 
-import { items, members } from '../../../operator/assembly.ts';
+import { asArray, asObject } from '../../../operator/assembly.ts';
 import type { Moto } from '../../moto/moto.ts';
 import { readInstances } from '../machines/instances.ts';
 import type { TargetGroup } from './declared.ts';
@@ -15,15 +15,15 @@ export async function readTargets(moto: Moto, region: string, groups: readonly T
   const addresses = new Map(instances.map(({ id, interfaces: [first] }) => [id, first?.address]));
   const found = groups.map(async ({ arn, name }) => {
     const parameters = { TargetGroupArn: arn };
-    const answer = await moto.call({ service: 'elbv2', region, operation: 'DescribeTargetHealth', parameters });
-    const targets = items(members(answer as never)['TargetHealthDescriptions'])
-      .map(members)
-      .filter(({ TargetHealth: health }) => REGISTERED.includes(members(health)['State']))
+    const response = await moto.call({ service: 'elbv2', region, operation: 'DescribeTargetHealth', parameters });
+    const targets = asArray(asObject(response as never)['TargetHealthDescriptions'])
+      .map(asObject)
+      .filter(({ TargetHealth: health }) => REGISTERED.includes(asObject(health)['State']))
       .flatMap(({ Target: target }): RegisteredTarget[] => {
-        const id = String(members(target)['Id']);
+        const id = String(asObject(target)['Id']);
         const address = id.startsWith('i-') ? addresses.get(id) : id;
         // A terminated instance stays registered until Auto Scaling deregisters it.
-        return address === undefined ? [] : [{ id, address, port: Number(members(target)['Port']) }];
+        return address === undefined ? [] : [{ id, address, port: Number(asObject(target)['Port']) }];
       });
     return [name, targets] as const;
   });

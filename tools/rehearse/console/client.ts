@@ -3,12 +3,12 @@
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { FOLDER } from './place.ts';
-import { type Answer, type ConsoleRequest, SOCKET } from './protocol.ts';
+import { RUNTIME_DIRECTORY } from './place.ts';
+import { type ConsoleRequest, type ConsoleResponse, SOCKET } from './protocol.ts';
 
 /** @throws Error if no rehearsal is running or the request fails. */
-export async function ask(request: ConsoleRequest, onLine: (line: string) => void): Promise<unknown> {
-  const socket = connect(join(FOLDER, SOCKET));
+export async function sendConsoleRequest(request: ConsoleRequest, onLine: (line: string) => void): Promise<unknown> {
+  const socket = connect(join(RUNTIME_DIRECTORY, SOCKET));
   const failed = new Promise<never>((_, reject) => {
     socket.once('error', (cause) =>
       reject(new Error('no rehearsal is running: start one with npm run rehearse', { cause })),
@@ -17,10 +17,10 @@ export async function ask(request: ConsoleRequest, onLine: (line: string) => voi
   const answered = (async () => {
     socket.write(`${JSON.stringify(request)}\n`);
     for await (const line of createInterface({ input: socket })) {
-      const answer = JSON.parse(line) as Answer;
-      if ('line' in answer) onLine(answer.line);
-      else if ('fault' in answer) throw new Error(answer.fault);
-      else return answer.done;
+      const response = JSON.parse(line) as ConsoleResponse;
+      if ('line' in response) onLine(response.line);
+      else if ('fault' in response) throw new Error(response.fault);
+      else return response.done;
     }
     throw new Error('the rehearsal exited before responding');
   })();

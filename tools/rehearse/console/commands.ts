@@ -2,16 +2,16 @@
 
 import type { AssembledStack } from '../../../operator/assembly.ts';
 import type { Environment } from '../../../regions/schema.ts';
-import type { SeenCall } from '../aws/call-log.ts';
-import { MILLISECONDS_APART } from '../network/network.ts';
+import type { LoggedCall } from '../aws/call-log.ts';
+import { INTER_REGION_DELAY_MS } from '../network/network.ts';
 import type { Rehearsal } from '../rehearsal.ts';
 import { signUp } from '../sign-up.ts';
 import type { Machine, TargetHealth } from '../world.ts';
 import { checkFlows } from './flows.ts';
-import type { MachineStatus, Status } from './protocol.ts';
+import type { InstanceStatus, Status } from './protocol.ts';
 import type { Commands } from './server.ts';
 
-interface CommandsParts {
+interface CommandsDeps {
   readonly rehearsal: Rehearsal;
   readonly environment: Environment;
   /** The rehearsal's image directories by SSM parameter name. A deploy adds entries. */
@@ -21,9 +21,9 @@ interface CommandsParts {
   readonly progress: () => Pick<Status, 'isReady' | 'step'>;
 }
 
-export function createCommands({ rehearsal, environment, images, stacksIn, progress }: CommandsParts): Commands {
+export function createCommands({ rehearsal, environment, images, stacksIn, progress }: CommandsDeps): Commands {
   const { network, machines, balancers, names, aws, operator, stacks } = rehearsal;
-  const state = { isCut: false, delayMs: MILLISECONDS_APART, lost: new Set<string>() };
+  const state = { isCut: false, delayMs: INTER_REGION_DELAY_MS, lost: new Set<string>() };
   return async (request, say) => {
     switch (request.command) {
       case 'status':
@@ -80,11 +80,11 @@ export function createCommands({ rehearsal, environment, images, stacksIn, progr
   };
 }
 
-function callText({ caller, service, operation, refusal }: SeenCall): string {
+function callText({ caller, service, operation, refusal }: LoggedCall): string {
   return `${caller}: ${service}:${operation}, ${refusal}`;
 }
 
-function statusOf(machine: Machine, health: readonly TargetHealth[]): MachineStatus {
+function statusOf(machine: Machine, health: readonly TargetHealth[]): InstanceStatus {
   const { name, region, zone, role, instanceId, links, pid } = machine;
   const ids = [instanceId, ...links.map(({ address }) => address)];
   const states = health.filter(({ targetId }) => ids.includes(targetId)).map(({ state }) => state);

@@ -2,10 +2,10 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { named } from '../machines/named.ts';
-import { withoutOwnSettings } from '../own-settings.ts';
-import { waysInto } from '../room.ts';
-import { ask } from './client.ts';
+import { resolveInstanceName } from '../machines/named.ts';
+import { sandboxEnvironment } from '../own-settings.ts';
+import { nsenterArguments } from '../room.ts';
+import { sendConsoleRequest } from './client.ts';
 import { readPid } from './place.ts';
 import type { Status } from './protocol.ts';
 
@@ -20,27 +20,30 @@ const LOG_COMMAND = [
  * @param place an instance name, `operator` or `client`.
  */
 export async function enter(place: string, command: readonly string[]): Promise<void> {
-  const { machines, operatorEnvironment } = (await ask({ command: 'status' }, () => undefined)) as Status;
-  const room = ['nsenter', ...waysInto(readPid()), `--wdns=${process.cwd()}`];
-  const wanted = command.length > 0 ? command : SHELL;
+  const { machines, operatorEnvironment } = (await sendConsoleRequest(
+    { command: 'status' },
+    () => undefined,
+  )) as Status;
+  const enterSandbox = ['nsenter', ...nsenterArguments(readPid()), `--wdns=${process.cwd()}`];
+  const argv = command.length > 0 ? command : SHELL;
   if (place === 'operator' || place === 'client') {
-    const { AWS_ACCESS_KEY_ID: _, AWS_SECRET_ACCESS_KEY: __, ...ofClient } = operatorEnvironment;
-    await run([...room, ...wanted], place === 'operator' ? operatorEnvironment : ofClient);
+    const { AWS_ACCESS_KEY_ID: _, AWS_SECRET_ACCESS_KEY: __, ...clientEnvironment } = operatorEnvironment;
+    await run([...enterSandbox, ...argv], place === 'operator' ? operatorEnvironment : clientEnvironment);
     return;
   }
-  const name = named([...machines.map((machine) => machine.name), 'operator', 'client'], place);
+  const name = resolveInstanceName([...machines.map((machine) => machine.name), 'operator', 'client'], place);
   const pid = machines.find((machine) => machine.name === name)?.pid;
-  await run([...room, 'nsenter', '--target', String(pid), '--all', ...wanted], {});
+  await run([...enterSandbox, 'nsenter', '--target', String(pid), '--all', ...argv], {});
 }
 
-export function logsOf(machine: string): Promise<void> {
+export function followLogs(machine: string): Promise<void> {
   return enter(machine, LOG_COMMAND);
 }
 
 async function run([program = '', ...parameters]: readonly string[], environment: NodeJS.ProcessEnv): Promise<void> {
   const child = spawn(program, parameters, {
     stdio: 'inherit',
-    env: { ...withoutOwnSettings(process.env), ...environment },
+    env: { ...sandboxEnvironment(process.env), ...environment },
   });
   const [code] = await once(child, 'close');
   process.exitCode = Number(code ?? 1);

@@ -3,12 +3,12 @@
  * instance.
  */
 
-import type { MachineStatus, Status } from './protocol.ts';
+import type { InstanceStatus, Status } from './protocol.ts';
 
 const COLUMN = 24;
 const MARKS = { healthy: '●', initial: '◐', unhealthy: '✗', none: '·' } as const;
 
-export function pictureOf(status: Status): readonly string[] {
+export function renderStatus(status: Status): readonly string[] {
   const { environment, isReady, step, machines, isCut, delayMs, lost, refused } = status;
   const regions = [...Map.groupBy(machines, ({ region }) => region)].sort(([one], [other]) => one.localeCompare(other));
   const link = isCut ? '══╳══ cut' : `═════ ${delayMs} ms`;
@@ -23,12 +23,12 @@ export function pictureOf(status: Status): readonly string[] {
 }
 
 /** Returns a one-line progress summary for use during startup. */
-export function countOf(machines: readonly MachineStatus[]): string {
+export function renderProgress(machines: readonly InstanceStatus[]): string {
   const waiting = machines.filter(({ health }) => health === 'initial' || health === 'unhealthy');
   return `instances: ${machines.length} running, ${waiting.length} not yet healthy`;
 }
 
-function regionLines(region: string, machines: readonly MachineStatus[], lost: readonly string[]): readonly string[] {
+function regionLines(region: string, machines: readonly InstanceStatus[], lost: readonly string[]): readonly string[] {
   const zones = [...new Set(machines.map(({ zone }) => zone))].sort();
   const columns = zones.map((zone) =>
     machines
@@ -47,6 +47,6 @@ function regionLines(region: string, machines: readonly MachineStatus[], lost: r
   ];
 }
 
-function machineText({ name, region, health }: MachineStatus): string {
+function machineText({ name, region, health }: InstanceStatus): string {
   return `${MARKS[health ?? 'none']} ${name.replace(`.${region}`, '')}`;
 }

@@ -6,8 +6,8 @@ import { createServer } from 'node:net';
 import { join } from 'node:path';
 
 /** Accessible to root only. Set PICL_IDP_REHEARSAL to run a second rehearsal on a host with enough cores. */
-export const FOLDER = process.env['PICL_IDP_REHEARSAL'] ?? '/run/picl-idp-rehearsal';
-const PID_FILE = join(FOLDER, 'pid');
+export const RUNTIME_DIRECTORY = process.env['PICL_IDP_REHEARSAL'] ?? '/run/picl-idp-rehearsal';
+const PID_FILE = join(RUNTIME_DIRECTORY, 'pid');
 
 export function writePid(pid: number): void {
   writeFileSync(PID_FILE, `${pid}\n`);
@@ -31,11 +31,11 @@ export function readPid(): number {
  * Locks the runtime directory. The lock is an abstract socket, which the kernel releases even if the process crashes.
  * @throws Error if another rehearsal holds the lock, including one that is still building images.
  */
-export async function claimPlace(): Promise<void> {
-  const claim = createServer((socket) => socket.destroy())
-    .listen(`\0${FOLDER}`)
+export async function lockRuntimeDirectory(): Promise<void> {
+  const lock = createServer((socket) => socket.destroy())
+    .listen(`\0${RUNTIME_DIRECTORY}`)
     .unref();
-  await once(claim, 'listening').catch((cause: unknown) => {
+  await once(lock, 'listening').catch((cause: unknown) => {
     throw new Error('a rehearsal is already running on this host: stop it with Ctrl-C in its terminal', { cause });
   });
 }

@@ -24,7 +24,7 @@ export const requestSchema = z.discriminatedUnion('command', [
 ]);
 export type ConsoleRequest = z.infer<typeof requestSchema>;
 
-export interface MachineStatus {
+export interface InstanceStatus {
   readonly name: string;
   readonly instanceId: string;
   readonly region: string;
@@ -42,7 +42,7 @@ export interface Status {
   readonly isReady: boolean;
   /** The startup step that is running or has failed. */
   readonly step: string | undefined;
-  readonly machines: readonly MachineStatus[];
+  readonly machines: readonly InstanceStatus[];
   readonly isCut: boolean;
   readonly delayMs: number;
   readonly lost: readonly string[];
@@ -53,4 +53,4 @@ export interface Status {
 }
 
 /** One line of a response. Progress lines are followed by a result or an error. */
-export type Answer = { readonly line: string } | { readonly done: unknown } | { readonly fault: string };
+export type ConsoleResponse = { readonly line: string } | { readonly done: unknown } | { readonly fault: string };

@@ -4,7 +4,7 @@ import { rmSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { createInterface } from 'node:readline';
 import { explain } from '../../../app/operator/explain.ts';
-import { type Answer, type ConsoleRequest, requestSchema } from './protocol.ts';
+import { type ConsoleRequest, type ConsoleResponse, requestSchema } from './protocol.ts';
 
 export type Commands = (request: ConsoleRequest, say: (line: string) => void) => Promise<unknown>;
 
@@ -12,16 +12,16 @@ export type Commands = (request: ConsoleRequest, say: (line: string) => void) =>
 export function serveConsole(path: string, commands: Commands): Server {
   rmSync(path, { force: true });
   return createServer((socket) => {
-    const answer = (one: Answer) => void (socket.writable && socket.write(`${JSON.stringify(one)}\n`));
+    const send = (one: ConsoleResponse) => void (socket.writable && socket.write(`${JSON.stringify(one)}\n`));
     socket.on('error', () => socket.destroy());
     // Readline re-emits socket errors, which would crash the rehearsal without a listener.
     const lines = createInterface({ input: socket }).on('error', () => undefined);
     lines.once('line', async (line) => {
       try {
         const request = requestSchema.parse(JSON.parse(line));
-        answer({ done: (await commands(request, (said) => answer({ line: said }))) ?? null });
+        send({ done: (await commands(request, (progress) => send({ line: progress }))) ?? null });
       } catch (error) {
-        answer({ fault: explain(error) });
+        send({ fault: explain(error) });
       }
       socket.end();
     });

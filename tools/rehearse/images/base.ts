@@ -12,7 +12,7 @@ const SUITE = 'bookworm';
 const PACKAGES = [
   ...['systemd', 'systemd-sysv', 'dbus', 'ca-certificates', 'curl', 'iproute2', 'netcat-openbsd', 'procps', 'sudo'],
 ];
-const AUTHORITIES = 'usr/local/share/ca-certificates/of-this-machine';
+const HOST_CA_DIRECTORY = 'usr/local/share/ca-certificates/of-this-machine';
 const APT_SETTINGS = 'etc/apt/apt.conf.d/99of-this-machine';
 
 /** Returns the command that creates the base image in `root`, which must not exist yet. */
@@ -29,17 +29,18 @@ export function baseCommand(root: string): readonly [string, ...string[]] {
  * Copies the host's CA certificates and apt settings into a root file system. Run `update-ca-certificates` in it
  * afterwards.
  */
-export function rememberHost(root: string, { authorities, apt }: HostSettings): void {
+export function copyHostSettings(root: string, { caCertificates, apt }: HostSettings): void {
   // Clear the two files that mmdebstrap copies from the host. Build steps still use the host's DNS servers.
   for (const file of ['etc/resolv.conf', 'etc/hostname']) write(root, file, '');
-  for (const [index, certificate] of authorities.entries()) write(root, `${AUTHORITIES}/${index}.crt`, certificate);
+  for (const [index, certificate] of caCertificates.entries())
+    write(root, `${HOST_CA_DIRECTORY}/${index}.crt`, certificate);
   write(root, APT_SETTINGS, `${apt.join('\n')}\n`);
 }
 
 /** A script that removes the host's settings and the files derived from them. */
-export const FORGET_HOST = `set -eu
+export const REMOVE_HOST_SETTINGS = `set -eu
 # Java's own store is made anew, since nothing is ever taken out of it.
-rm -rf /${AUTHORITIES} /${APT_SETTINGS} /etc/ssl/certs/java/cacerts
+rm -rf /${HOST_CA_DIRECTORY} /${APT_SETTINGS} /etc/ssl/certs/java/cacerts
 update-ca-certificates --fresh
 find /tmp -mindepth 1 -delete
 `;

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 
 export interface HostSettings {
   /** CA certificates that Debian does not ship, one PEM string each. */
-  readonly authorities: readonly string[];
+  readonly caCertificates: readonly string[];
   /** Proxy and npm registry variables. */
   readonly environment: Readonly<Record<string, string>>;
   /** Lines of an apt.conf. */
@@ -18,22 +18,26 @@ export interface HostSettings {
 
 const BUNDLE = '/etc/ssl/certs/ca-certificates.crt';
 /** The certificates that Debian ships, one per file. */
-const BROUGHT = '/usr/share/ca-certificates';
+const DEBIAN_CA_DIRECTORY = '/usr/share/ca-certificates';
 /** Environment variables that point to a CA bundle. */
-const AUTHORITIES = ['NODE_EXTRA_CA_CERTS', 'SSL_CERT_FILE'];
-const HANDED_OVER = /^((https?|all|no)_proxy|npm_config_(registry|proxy|https_proxy|noproxy)|MAVEN_OPTS)$/i;
+const CA_BUNDLE_VARIABLES = ['NODE_EXTRA_CA_CERTS', 'SSL_CERT_FILE'];
+const FORWARDED_VARIABLE = /^((https?|all|no)_proxy|npm_config_(registry|proxy|https_proxy|noproxy)|MAVEN_OPTS)$/i;
 const APT_SETTING = /^Acquire::(https?::|Check-Date|Check-Valid-Until|ForceIPv[46])/;
 
 export function readHostSettings(environment: NodeJS.ProcessEnv): HostSettings {
-  const bundles = [BUNDLE, ...AUTHORITIES.map((name) => environment[name] ?? '')].filter((path) => existsSync(path));
-  const brought = existsSync(BROUGHT) ? readdirSync(BROUGHT, { recursive: true, encoding: 'utf8' }) : [];
-  const files = brought.filter((name) => name.endsWith('.crt')).map((name) => join(BROUGHT, name));
+  const bundles = [BUNDLE, ...CA_BUNDLE_VARIABLES.map((name) => environment[name] ?? '')].filter((path) =>
+    existsSync(path),
+  );
+  const shipped = existsSync(DEBIAN_CA_DIRECTORY)
+    ? readdirSync(DEBIAN_CA_DIRECTORY, { recursive: true, encoding: 'utf8' })
+    : [];
+  const files = shipped.filter((name) => name.endsWith('.crt')).map((name) => join(DEBIAN_CA_DIRECTORY, name));
   const apt = execFileSync('apt-config', ['dump', '--format', '%F "%v";%n'], { encoding: 'utf8' });
   return {
-    authorities: addedAuthorities(bundles.map(readText), files.map(readText)),
+    caCertificates: findCustomCas(bundles.map(readText), files.map(readText)),
     environment: Object.fromEntries(
       Object.entries(environment).flatMap(([name, value]) =>
-        HANDED_OVER.test(name) && value !== undefined ? [[name, value]] : [],
+        FORWARDED_VARIABLE.test(name) && value !== undefined ? [[name, value]] : [],
       ),
     ),
     apt: apt.split('\n').filter((line) => APT_SETTING.test(line)),
@@ -41,7 +45,7 @@ export function readHostSettings(environment: NodeJS.ProcessEnv): HostSettings {
 }
 
 /** Returns the distinct certificates that are in `texts` but not in `known`. */
-export function addedAuthorities(texts: readonly string[], known: readonly string[]): readonly string[] {
+export function findCustomCas(texts: readonly string[], known: readonly string[]): readonly string[] {
   const others = new Set(known.flatMap(certificatesIn));
   return [...new Set(texts.flatMap(certificatesIn))].filter((one) => !others.has(one));
 }

@@ -3,8 +3,8 @@
 import { createHash } from 'node:crypto';
 import {
   type AssembledStack,
-  items,
-  members,
+  asArray,
+  asObject,
   type Properties,
   referredId,
   resourcesOf,
@@ -77,15 +77,15 @@ export function hashOf(value: unknown): string {
 
 function readImagePlan(image: StackResource): ImagePlan {
   const { Properties: properties = {} } = image.resource;
-  const recipe = referred(image, properties['ImageRecipeArn']);
-  const distribution = referred(image, properties['DistributionConfigurationArn']);
-  const parameters = items(distribution['Distributions'])
-    .flatMap((one) => items(members(one)['SsmParameterConfigurations']))
-    .map((one) => String(members(one)['ParameterName']));
-  const steps = items(recipe['Components'])
-    .map(members)
+  const recipe = referencedProperties(image, properties['ImageRecipeArn']);
+  const distribution = referencedProperties(image, properties['DistributionConfigurationArn']);
+  const parameters = asArray(distribution['Distributions'])
+    .flatMap((one) => asArray(asObject(one)['SsmParameterConfigurations']))
+    .map((one) => String(asObject(one)['ParameterName']));
+  const steps = asArray(recipe['Components'])
+    .map(asObject)
     .flatMap((component) => {
-      const { Data: data } = referred(image, component['ComponentArn']);
+      const { Data: data } = referencedProperties(image, component['ComponentArn']);
       return readDocument(JSON.parse(String(data)), valuesOf(component['Parameters']));
     });
   // .../image/KIND/HASH
@@ -110,13 +110,13 @@ function readActions(
   switch (action) {
     case 'ExecuteBash': {
       const { commands } = inputs as { commands: readonly string[] };
-      return [{ action, script: commands.map((command) => filledIn(command, values)).join('\n'), secondsMax }];
+      return [{ action, script: commands.map((command) => substitute(command, values)).join('\n'), secondsMax }];
     }
     case 'S3Download':
       return (inputs as readonly { source: string; destination: string }[]).map(({ source, destination }) => ({
         action,
-        asset: assetOf(filledIn(source, values)),
-        destination: filledIn(destination, values),
+        asset: assetOf(substitute(source, values)),
+        destination: substitute(destination, values),
       }));
     default:
       throw new RangeError(`action of ${document}: got ${action}, allowed: ExecuteBash, S3Download`);
@@ -131,7 +131,7 @@ function assetOf(source: string): string {
 }
 
 /** Substitutes `{{ Name }}` parameters as Image Builder does. */
-function filledIn(text: string, values: ReadonlyMap<string, string>): string {
+function substitute(text: string, values: ReadonlyMap<string, string>): string {
   return text.replace(/\{\{\s*([\w:.-]+)\s*\}\}/g, (_, name: string) => {
     const value = values.get(name);
     if (value === undefined) throw new RangeError(`{{ ${name} }}: the recipe gives no such parameter`);
@@ -141,14 +141,14 @@ function filledIn(text: string, values: ReadonlyMap<string, string>): string {
 
 function valuesOf(parameters: TemplateValue | undefined): ReadonlyMap<string, string> {
   return new Map(
-    items(parameters)
-      .map(members)
-      .map(({ Name: name, Value: value }) => [String(name), String(items(value)[0])]),
+    asArray(parameters)
+      .map(asObject)
+      .map(({ Name: name, Value: value }) => [String(name), String(asArray(value)[0])]),
   );
 }
 
 /** Returns the properties of the resource that `value` references in the same template. */
-function referred({ stack, id }: StackResource, value: TemplateValue | undefined): Properties {
+function referencedProperties({ stack, id }: StackResource, value: TemplateValue | undefined): Properties {
   const resource = stack.template.Resources[referredId(value) ?? ''];
   if (resource === undefined) throw new RangeError(`${stack.name}/${id} refers to a resource that its template lacks`);
   return resource.Properties ?? {};

@@ -6,8 +6,8 @@ import { resolve } from 'node:path';
 import type { AssembledStack } from '../../../operator/assembly.ts';
 import { readHostSettings } from './host-settings.ts';
 import { readImagePlans } from './image-plan.ts';
-import { imageHash, makeImage } from './make-image.ts';
-import { asOnlyMaker, rootOf, use } from './shelf.ts';
+import { buildImage, imageHash } from './make-image.ts';
+import { rootOf, touchCacheEntry, withBuildLock } from './shelf.ts';
 
 export interface ImagesOptions {
   /** The cloud assembly directory, which contains the releases as assets. */
@@ -30,15 +30,15 @@ export async function prepareImages(
 ): Promise<ReadonlyMap<string, string>> {
   const folder = resolve(options.folder);
   const plans = readImagePlans(stacks).map((plan) => ({ ...plan, hash: imageHash(plan) }));
-  const missing = plans.filter(({ hash }) => !use(folder, hash));
+  const missing = plans.filter(({ hash }) => !touchCacheEntry(folder, hash));
   if (missing.length > 0) {
-    const make = async () => {
-      const workshop = { ...options, folder, host: readHostSettings(process.env), begun: new Map() };
+    const buildMissing = async () => {
+      const context = { ...options, folder, host: readHostSettings(process.env), begun: new Map() };
       // Wait for every build to settle before releasing the lock.
-      const made = await Promise.allSettled(missing.map((plan) => makeImage(workshop, plan)));
-      for (const one of made) if (one.status === 'rejected') throw one.reason;
+      const results = await Promise.allSettled(missing.map((plan) => buildImage(context, plan)));
+      for (const one of results) if (one.status === 'rejected') throw one.reason;
     };
-    await asOnlyMaker(folder, make, () =>
+    await withBuildLock(folder, buildMissing, () =>
       options.onProgress('images: waiting for another rehearsal to finish building'),
     );
   }

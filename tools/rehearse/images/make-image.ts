@@ -2,13 +2,13 @@
 
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { baseCommand, FORGET_HOST, rememberHost } from './base.ts';
+import { baseCommand, copyHostSettings, REMOVE_HOST_SETTINGS } from './base.ts';
 import type { HostSettings } from './host-settings.ts';
 import { type Action, chainHashes, hashOf, type ImagePlan, type Step } from './image-plan.ts';
 import { run } from './run.ts';
-import { latest, put, rootOf, use } from './shelf.ts';
+import { addCacheEntry, findInCache, rootOf, touchCacheEntry } from './shelf.ts';
 
-export interface Workshop {
+export interface BuildContext {
   readonly assembly: string;
   readonly folder: string;
   readonly onProgress: (line: string) => void;
@@ -19,7 +19,7 @@ export interface Workshop {
 
 const IN_ROOT = resolve('tools/rehearse/images/in-root.sh');
 const BOOT = resolve('tools/rehearse/images/boot.sh');
-const ROOM = resolve('tools/rehearse/room.sh');
+const SANDBOX_SCRIPT = resolve('tools/rehearse/room.sh');
 /** Timeout for commands that are not document steps. */
 const COMMAND_SECONDS_MAX = 900;
 /** Downloads that a step reuses if their digests match. They do not change between releases. */
@@ -28,7 +28,7 @@ const DOWNLOADS = ['/opt/cassandra/lib'];
  * A command prefix that ties mmdebstrap's children and mounts to this process, so that they are cleaned up even after a
  * crash. The shell scripts do the same.
  */
-const HELD = [
+const KILL_WITH_PARENT = [
   ...['setpriv', '--pdeathsig', 'KILL'],
   ...['unshare', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc', '--propagation', 'private'],
 ] as const;
@@ -44,20 +44,26 @@ const STEP_ENVIRONMENT = {
 
 /** Returns an image's cache key, which covers all build and test steps. */
 export function imageHash({ steps }: Pick<ImagePlan, 'steps'>): string {
-  return lastOf(chainHashes(hashOf([baseCommand(''), FORGET_HOST]), steps));
+  return lastOf(chainHashes(hashOf([baseCommand(''), REMOVE_HOST_SETTINGS]), steps));
 }
 
 /** Builds an image, then boots it in a container to run its test steps. */
-export async function makeImage(workshop: Workshop, plan: ImagePlan): Promise<void> {
+export async function buildImage(context: BuildContext, plan: ImagePlan): Promise<void> {
   const what = `${plan.kind} image`;
   const building = plan.steps.filter(({ phase }) => phase === 'build');
-  const changing = building.findIndex(({ actions }) => actions.some(({ action }) => action === 'S3Download'));
-  const lasting = building.slice(0, Math.max(changing, 0));
-  await once(workshop, imageHash(plan), async (root) => {
-    await copy(workshop, { from: await makeGround(workshop, lasting), to: root, what });
-    for (const step of building.slice(lasting.length)) await build(workshop, { root, step, what });
-    await runInRoot(workshop, { root, what, name: 'settings', script: FORGET_HOST, secondsMax: COMMAND_SECONDS_MAX });
-    for (const step of plan.steps) if (step.phase === 'test') await test(workshop, { root, step, what });
+  const firstReleaseStep = building.findIndex(({ actions }) => actions.some(({ action }) => action === 'S3Download'));
+  const baseSteps = building.slice(0, Math.max(firstReleaseStep, 0));
+  await buildOnce(context, imageHash(plan), async (root) => {
+    await copy(context, { from: await buildBaseLayer(context, baseSteps), to: root, what });
+    for (const step of building.slice(baseSteps.length)) await build(context, { root, step, what });
+    await runInRoot(context, {
+      root,
+      what,
+      name: 'settings',
+      script: REMOVE_HOST_SETTINGS,
+      secondsMax: COMMAND_SECONDS_MAX,
+    });
+    for (const step of plan.steps) if (step.phase === 'test') await test(context, { root, step, what });
   });
 }
 
@@ -65,73 +71,74 @@ export async function makeImage(workshop: Workshop, plan: ImagePlan): Promise<vo
  * Builds the layer with the steps that precede the release installation.
  * @returns the directory of its root file system.
  */
-async function makeGround(workshop: Workshop, steps: readonly Step[]): Promise<string> {
-  const { folder, host } = workshop;
-  const base = hashOf([baseCommand(''), host.authorities, host.apt]);
+async function buildBaseLayer(context: BuildContext, steps: readonly Step[]): Promise<string> {
+  const { folder, host } = context;
+  const base = hashOf([baseCommand(''), host.caCertificates, host.apt]);
   const hash = lastOf([base, ...chainHashes(base, steps)]);
   const what = 'images';
-  await once(workshop, hash, async (root) => {
-    if (steps.length === 0) return makeBase(workshop, root);
-    await copy(workshop, { from: await makeGround(workshop, []), to: root, what });
-    for (const step of steps) await build(workshop, { root, step, what });
+  await buildOnce(context, hash, async (root) => {
+    if (steps.length === 0) return bootstrapDebian(context, root);
+    await copy(context, { from: await buildBaseLayer(context, []), to: root, what });
+    for (const step of steps) await build(context, { root, step, what });
   });
   return rootOf(folder, hash);
 }
 
-async function makeBase(workshop: Workshop, root: string): Promise<void> {
-  const { onProgress, host } = workshop;
+async function bootstrapDebian(context: BuildContext, root: string): Promise<void> {
+  const { onProgress, host } = context;
   const what = 'images';
   onProgress(`${what}: Debian`);
-  const log = logOf(workshop, what, 'debian');
+  const log = logOf(context, what, 'debian');
   await run({
     what,
-    command: [...HELD, ...baseCommand(root)],
+    command: [...KILL_WITH_PARENT, ...baseCommand(root)],
     environment: process.env,
     secondsMax: COMMAND_SECONDS_MAX,
     log,
   });
-  rememberHost(root, host);
+  copyHostSettings(root, host);
   const script = 'update-ca-certificates';
-  await runInRoot(workshop, { root, what, name: 'settings', script, secondsMax: COMMAND_SECONDS_MAX });
+  await runInRoot(context, { root, what, name: 'settings', script, secondsMax: COMMAND_SECONDS_MAX });
 }
 
 /** Builds a root file system unless it is cached or already being built. */
-function once(workshop: Workshop, hash: string, make: (root: string) => Promise<void>): Promise<void> {
-  const { folder, begun } = workshop;
-  const made = begun.get(hash) ?? (use(folder, hash) ? Promise.resolve() : put(folder, hash, make));
+function buildOnce(context: BuildContext, hash: string, make: (root: string) => Promise<void>): Promise<void> {
+  const { folder, begun } = context;
+  const made =
+    begun.get(hash) ?? (touchCacheEntry(folder, hash) ? Promise.resolve() : addCacheEntry(folder, hash, make));
   begun.set(hash, made);
   return made;
 }
 
-interface StepIn {
+interface StepOptions {
   readonly root: string;
   readonly step: Step;
   /** A label for messages, such as `service image`. */
   readonly what: string;
 }
 
-async function build(workshop: Workshop, { root, step, what }: StepIn): Promise<void> {
-  workshop.onProgress(`${what}: ${step.name}`);
+async function build(context: BuildContext, { root, step, what }: StepOptions): Promise<void> {
+  context.onProgress(`${what}: ${step.name}`);
   for (const action of step.actions) {
-    if (action.action === 'S3Download') await placeAsset(workshop, { root, what, ...action });
+    if (action.action === 'S3Download') await placeAsset(context, { root, what, ...action });
     else {
-      await lendDownloads(workshop, { root, what, ...action });
-      await runInRoot(workshop, { root, what, name: step.name, ...action });
+      await reuseDownloads(context, { root, what, ...action });
+      await runInRoot(context, { root, what, name: step.name, ...action });
     }
   }
 }
 
 /** Copies the downloads that a script refers to from an earlier image, if one has them. */
-async function lendDownloads(
-  workshop: Workshop,
+async function reuseDownloads(
+  context: BuildContext,
   { root, what, script }: { root: string; what: string; script: string },
 ): Promise<void> {
   for (const path of DOWNLOADS.filter((one) => script.includes(one) && !existsSync(join(root, one)))) {
-    const from = latest(workshop.folder, path);
+    const from = findInCache(context.folder, path);
     const to = join(root, path);
     if (from === undefined) continue;
     mkdirSync(dirname(to), { recursive: true });
-    await copy(workshop, { from, to, what });
+    await copy(context, { from, to, what });
   }
 }
 
@@ -140,21 +147,24 @@ async function lendDownloads(
  * step also accepts.
  */
 async function placeAsset(
-  workshop: Workshop,
+  context: BuildContext,
   { root, what, asset, destination }: { root: string; what: string } & Extract<Action, { action: 'S3Download' }>,
 ): Promise<void> {
-  const from = join(workshop.assembly, `asset.${asset}`);
+  const from = join(context.assembly, `asset.${asset}`);
   if (!existsSync(from)) throw new Error(`${from} is missing; run "npm run synth" to create the assembly`);
-  await copy(workshop, { from, to: join(root, destination.replace(/\.zip$/, '')), what });
+  await copy(context, { from, to: join(root, destination.replace(/\.zip$/, '')), what });
 }
 
-async function copy(workshop: Workshop, { from, to, what }: { from: string; to: string; what: string }): Promise<void> {
+async function copy(
+  context: BuildContext,
+  { from, to, what }: { from: string; to: string; what: string },
+): Promise<void> {
   const command = ['cp', '--archive', '--reflink=auto', from, to] as const;
-  const log = logOf(workshop, what, 'copy');
+  const log = logOf(context, what, 'copy');
   await run({ what, command, environment: process.env, secondsMax: COMMAND_SECONDS_MAX, log });
 }
 
-interface ScriptIn {
+interface ScriptOptions {
   readonly root: string;
   readonly what: string;
   readonly name: string;
@@ -162,28 +172,31 @@ interface ScriptIn {
   readonly secondsMax: number;
 }
 
-async function runInRoot(workshop: Workshop, { root, what, name, script, secondsMax }: ScriptIn): Promise<void> {
+async function runInRoot(
+  context: BuildContext,
+  { root, what, name, script, secondsMax }: ScriptOptions,
+): Promise<void> {
   const file = writeScript(root, script);
-  const environment = { ...workshop.host.environment, ...STEP_ENVIRONMENT };
+  const environment = { ...context.host.environment, ...STEP_ENVIRONMENT };
   const command = [IN_ROOT, root, file] as const;
   await run({
     what: `${what}: ${name}`,
     command,
     environment,
     secondsMax,
-    log: logOf(workshop, what, name),
+    log: logOf(context, what, name),
   });
 }
 
 /** Boots the image in a container without network access and runs a test step in it. */
-async function test(workshop: Workshop, { root, step, what }: StepIn): Promise<void> {
-  workshop.onProgress(`${what}: ${step.name}`);
+async function test(context: BuildContext, { root, step, what }: StepOptions): Promise<void> {
+  context.onProgress(`${what}: ${step.name}`);
   for (const action of step.actions) {
     if (action.action !== 'ExecuteBash')
       throw new RangeError(`step ${step.name}: downloads are not allowed in the test phase`);
     const file = writeScript(root, action.script);
-    const command = [ROOM, dirname(root), BOOT, root, file] as const;
-    const log = logOf(workshop, what, step.name);
+    const command = [SANDBOX_SCRIPT, dirname(root), BOOT, root, file] as const;
+    const log = logOf(context, what, step.name);
     await run({
       what: `${what}: ${step.name}`,
       command,
@@ -201,7 +214,7 @@ function writeScript(root: string, script: string): string {
   return file;
 }
 
-function logOf({ folder }: Workshop, what: string, name: string): string {
+function logOf({ folder }: BuildContext, what: string, name: string): string {
   return join(folder, 'logs', `${what}-${name}.log`.replaceAll(' ', '-'));
 }
 

@@ -27,13 +27,13 @@ export async function run({
 }: Run): Promise<void> {
   mkdirSync(dirname(log), { recursive: true });
   const output = openSync(log, 'w');
-  const ended = await new Promise<string>((resolve, reject) => {
+  const outcome = await new Promise<string>((resolve, reject) => {
     const options = { env: environment, timeout: secondsMax * 1000, killSignal: 'SIGKILL' } as const;
     const child = spawn(program, parameters, { ...options, stdio: ['ignore', output, output] });
     child.once('error', reject);
     child.once('close', (code, signal) => resolve(signal === null ? `exit code ${code}` : `killed by ${signal}`));
   }).finally(() => closeSync(output));
-  if (ended === 'exit code 0') return;
+  if (outcome === 'exit code 0') return;
   const lines = readFileSync(log, 'utf8').trimEnd().split('\n').slice(-LINES_SHOWN);
-  throw new Error(`${what} failed (${ended}). Last lines of ${log}:\n${lines.join('\n')}`);
+  throw new Error(`${what} failed (${outcome}). Last lines of ${log}:\n${lines.join('\n')}`);
 }

@@ -16,12 +16,12 @@ import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 
 /** Two images for each of the last four releases, plus their base layers. Each entry uses 200 to 700 MB. */
-const KEPT = 12;
+const MAX_ENTRIES = 12;
 /** Longer than another process's build takes on a slow host. */
 const LOCK_SECONDS_MAX = 1_800;
 /** How long to wait for the lock before printing a notice. */
-const SILENT_MS_MAX = 1_000;
-const ASIDE = 'aside-';
+const WAIT_NOTICE_DELAY_MS = 1_000;
+const TEMP_PREFIX = 'aside-';
 const HASH = /^[0-9a-f]{64}$/;
 
 /** Returns the path of the root file system for a hash, whether or not it exists. */
@@ -30,9 +30,9 @@ export function rootOf(folder: string, hash: string): string {
 }
 
 /** Locates `path` in the most recently used root file system that contains it. */
-export function latest(folder: string, path: string): string | undefined {
-  return byUse(folder)
-    .map((place) => join(place, 'root', path))
+export function findInCache(folder: string, path: string): string | undefined {
+  return entriesByLastUse(folder)
+    .map((entry) => join(entry, 'root', path))
     .find((one) => existsSync(one));
 }
 
@@ -40,22 +40,26 @@ export function latest(folder: string, path: string): string | undefined {
  * Marks an entry as recently used.
  * @returns whether the entry exists.
  */
-export function use(folder: string, hash: string): boolean {
-  const place = join(folder, hash);
-  if (!existsSync(place)) return false;
+export function touchCacheEntry(folder: string, hash: string): boolean {
+  const entry = join(folder, hash);
+  if (!existsSync(entry)) return false;
   const now = new Date();
-  utimesSync(place, now, now);
+  utimesSync(entry, now, now);
   return true;
 }
 
 /** Builds a root file system in a temporary directory, then renames it into place. */
-export async function put(folder: string, hash: string, make: (root: string) => Promise<void>): Promise<void> {
-  const aside = mkdtempSync(join(folder, ASIDE));
+export async function addCacheEntry(
+  folder: string,
+  hash: string,
+  make: (root: string) => Promise<void>,
+): Promise<void> {
+  const tempDirectory = mkdtempSync(join(folder, TEMP_PREFIX));
   try {
-    await make(join(aside, 'root'));
-    renameSync(aside, join(folder, hash));
+    await make(join(tempDirectory, 'root'));
+    renameSync(tempDirectory, join(folder, hash));
   } finally {
-    await remove(aside);
+    await remove(tempDirectory);
   }
 }
 
@@ -63,13 +67,13 @@ export async function put(folder: string, hash: string, make: (root: string) => 
  * Runs `make` under an exclusive lock. Removes partial builds before it, and evicts the least recently used entries
  * after it.
  */
-export async function asOnlyMaker(folder: string, make: () => Promise<void>, onWait: () => void): Promise<void> {
+export async function withBuildLock(folder: string, make: () => Promise<void>, onWait: () => void): Promise<void> {
   mkdirSync(folder, { recursive: true });
   const unlock = await lock(join(folder, 'lock'), onWait);
   try {
-    await Promise.all(globSync(join(folder, `${ASIDE}*`)).map(remove));
+    await Promise.all(globSync(join(folder, `${TEMP_PREFIX}*`)).map(remove));
     await make();
-    const surplus = byUse(folder).slice(KEPT);
+    const surplus = entriesByLastUse(folder).slice(MAX_ENTRIES);
     await Promise.all((surplus.length === 0 ? [] : surplus.filter(isUnmounted())).map(remove));
   } finally {
     unlock();
@@ -81,26 +85,26 @@ export async function asOnlyMaker(folder: string, make: () => Promise<void>, onW
  * @returns a function that releases the lock.
  */
 async function lock(path: string, onWait: () => void): Promise<() => void> {
-  const keeper = spawn('flock', ['--wait', String(LOCK_SECONDS_MAX), path, 'sh', '-c', 'echo locked && exec cat'], {
+  const lockHolder = spawn('flock', ['--wait', String(LOCK_SECONDS_MAX), path, 'sh', '-c', 'echo locked && exec cat'], {
     stdio: ['pipe', 'pipe', 'inherit'],
   });
-  const waiting = setTimeout(onWait, SILENT_MS_MAX);
+  const waiting = setTimeout(onWait, WAIT_NOTICE_DELAY_MS);
   try {
     await new Promise((resolve, reject) => {
-      keeper.stdout.once('data', resolve);
-      keeper.once('error', reject);
-      keeper.once('exit', () =>
+      lockHolder.stdout.once('data', resolve);
+      lockHolder.once('error', reject);
+      lockHolder.once('exit', () =>
         reject(new Error(`timed out after ${LOCK_SECONDS_MAX} s waiting for the lock ${path}`)),
       );
     });
   } finally {
     clearTimeout(waiting);
   }
-  return () => keeper.stdin.end();
+  return () => lockHolder.stdin.end();
 }
 
 /** Lists the complete entries, most recently used first. */
-function byUse(folder: string): readonly string[] {
+function entriesByLastUse(folder: string): readonly string[] {
   return readdirSync(folder)
     .filter((name) => HASH.test(name))
     .map((name) => join(folder, name))
@@ -110,7 +114,7 @@ function byUse(folder: string): readonly string[] {
 /**
  * A running rehearsal mounts its images in a private mount namespace, so the mounts of every process must be checked.
  */
-function isUnmounted(): (place: string) => boolean {
+function isUnmounted(): (entry: string) => boolean {
   const mounts = globSync('/proc/[0-9]*/mountinfo').map((path) => {
     try {
       return readFileSync(path, 'utf8');
@@ -119,10 +123,10 @@ function isUnmounted(): (place: string) => boolean {
       return '';
     }
   });
-  return (place) => !mounts.some((text) => text.includes(basename(place)));
+  return (entry) => !mounts.some((text) => text.includes(basename(entry)));
 }
 
-async function remove(place: string): Promise<void> {
+async function remove(entry: string): Promise<void> {
   // --one-file-system protects any host directory that is still mounted inside.
-  await promisify(execFile)('rm', ['--recursive', '--force', '--one-file-system', place]);
+  await promisify(execFile)('rm', ['--recursive', '--force', '--one-file-system', entry]);
 }

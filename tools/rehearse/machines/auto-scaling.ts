@@ -1,7 +1,7 @@
 /** Auto Scaling behavior that moto lacks: replacing unhealthy instances and balancing a group across its subnets. */
 
 import * as z from 'zod';
-import type { Balancers, Network, World } from '../world.ts';
+import type { EmulatedAccount, LoadBalancers, Network } from '../world.ts';
 import { groupOf, type Instance } from './instances.ts';
 import { isUnhealthy, subnetForNext } from './plan.ts';
 
@@ -26,7 +26,7 @@ type Group = z.infer<typeof groupsSchema>['AutoScalingGroups'][number];
  * the desired capacity does not change.
  */
 export async function replaceInstance(
-  { moto, network }: Pick<World, 'moto'> & { readonly network: Pick<Network, 'isLost'> },
+  { moto, network }: Pick<EmulatedAccount, 'moto'> & { readonly network: Pick<Network, 'isLost'> },
   instance: Instance,
   all: readonly Instance[],
 ): Promise<void> {
@@ -49,7 +49,7 @@ export async function replaceInstance(
  * the subnets are reordered temporarily.
  */
 export async function startInNextSubnet(
-  { moto, network }: Pick<World, 'moto'> & { readonly network: Pick<Network, 'isLost'> },
+  { moto, network }: Pick<EmulatedAccount, 'moto'> & { readonly network: Pick<Network, 'isLost'> },
   { region, group, others }: { readonly region: string; readonly group: Group; readonly others: readonly Instance[] },
   start: () => Promise<void>,
 ): Promise<void> {
@@ -60,15 +60,15 @@ export async function startInNextSubnet(
     others.flatMap(({ interfaces: [first] }) => first?.subnetId ?? []),
     (subnetId) => network.isLost(subnetId),
   );
-  const order = (identifier: string) => {
+  const setSubnets = (identifier: string) => {
     const parameters = { AutoScalingGroupName, VPCZoneIdentifier: identifier };
     return moto.call({ service: 'autoscaling', region, operation: 'UpdateAutoScalingGroup', parameters });
   };
-  await order([next, ...subnets.filter((one) => one !== next)].join(','));
+  await setSubnets([next, ...subnets.filter((one) => one !== next)].join(','));
   try {
     await start();
   } finally {
-    await order(VPCZoneIdentifier);
+    await setSubnets(VPCZoneIdentifier);
   }
 }
 
@@ -77,36 +77,36 @@ export async function startInNextSubnet(
  * unhealthy targets.
  * @param bootedAt returns an instance's boot time in ms since the epoch.
  */
-export async function illInstances(
-  { moto, balancers }: Pick<World, 'moto'> & { readonly balancers: Balancers },
+export async function findUnhealthyInstances(
+  { moto, balancers }: Pick<EmulatedAccount, 'moto'> & { readonly balancers: LoadBalancers },
   instances: readonly Instance[],
   bootedAt: (instance: Instance) => number,
 ): Promise<readonly Instance[]> {
   const health = balancers.health().filter(({ state }) => state === 'unhealthy');
   const arns = health.map(({ targetGroupArn: arn }) => arn);
   const suspects = instances.filter((instance) => isUnhealthy(instance, arns, health));
-  const ill: Instance[] = [];
+  const unhealthy: Instance[] = [];
   for (const instance of suspects) {
     const name = groupOf(instance.tags);
     const [group] = name === undefined ? [] : await readGroups({ moto }, instance.region, [name]);
     if (group?.HealthCheckType !== 'ELB' || Date.now() < bootedAt(instance) + group.HealthCheckGracePeriod * 1000)
       continue;
-    if (isUnhealthy(instance, group.TargetGroupARNs, health)) ill.push(instance);
+    if (isUnhealthy(instance, group.TargetGroupARNs, health)) unhealthy.push(instance);
   }
-  return ill;
+  return unhealthy;
 }
 
 export async function readGroups(
-  { moto }: Pick<World, 'moto'>,
+  { moto }: Pick<EmulatedAccount, 'moto'>,
   region: string,
   names: readonly string[],
 ): Promise<readonly Group[]> {
   const parameters = { AutoScalingGroupNames: names };
-  const answer = await moto.call({
+  const response = await moto.call({
     service: 'autoscaling',
     region,
     operation: 'DescribeAutoScalingGroups',
     parameters,
   });
-  return groupsSchema.parse(answer).AutoScalingGroups;
+  return groupsSchema.parse(response).AutoScalingGroups;
 }

@@ -1,7 +1,7 @@
 /** Emulates a nightly AWS Backup run: creates snapshots in moto and copies the Cassandra volume files. */
 
 import * as z from 'zod';
-import type { World } from '../world.ts';
+import type { EmulatedAccount } from '../world.ts';
 import { command } from './command.ts';
 import { whileFrozen } from './container.ts';
 import type { Fleet } from './fleet.ts';
@@ -11,15 +11,16 @@ const tagsSchema = z.object({ Tags: z.array(z.object({ Key: z.string(), Value: z
 
 export async function backUp(
   { members }: Fleet,
-  { moto, volumes }: Pick<World, 'moto'> & { readonly volumes: Volumes },
+  { moto, volumes }: Pick<EmulatedAccount, 'moto'> & { readonly volumes: Volumes },
 ): Promise<void> {
   for (const { name, instance, local } of [...members.values()]) {
     const { region, tags } = instance;
     const [leader, volumeId] = [local?.leader, local?.volumeIds[0]];
     if (tags['picl-idp:role'] !== 'ring-node' || leader === undefined || volumeId === undefined) continue;
-    const ask = (operation: string, parameters: object) => moto.call({ service: 'ec2', region, operation, parameters });
+    const callEc2 = (operation: string, parameters: object) =>
+      moto.call({ service: 'ec2', region, operation, parameters });
     const { Tags: all } = tagsSchema.parse(
-      await ask('DescribeTags', { Filters: [{ Name: 'resource-id', Values: [volumeId] }] }),
+      await callEc2('DescribeTags', { Filters: [{ Name: 'resource-id', Values: [volumeId] }] }),
     );
     const TagSpecifications = [{ ResourceType: 'snapshot', Tags: all.filter(({ Key }) => !Key.startsWith('aws:')) }];
     // Freeze the container, so that the slow file copy is a point-in-time snapshot.
@@ -28,8 +29,8 @@ export async function backUp(
       // killed container and the rehearsal.
       const mounted = `/proc/${leader}/root/var/lib/cassandra`;
       await command('sh', '-c', 'fsfreeze --freeze "$0" && fsfreeze --unfreeze "$0"', mounted);
-      const made = await ask('CreateSnapshot', { VolumeId: volumeId, TagSpecifications });
-      await volumes.snapshot(z.object({ SnapshotId: z.string() }).parse(made).SnapshotId, { volumeId, region });
+      const snapshot = await callEc2('CreateSnapshot', { VolumeId: volumeId, TagSpecifications });
+      await volumes.snapshot(z.object({ SnapshotId: z.string() }).parse(snapshot).SnapshotId, { volumeId, region });
     });
   }
 }

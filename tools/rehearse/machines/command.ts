@@ -2,9 +2,9 @@
 
 import { execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
-import type { Ended } from '../world.ts';
+import type { CommandResult } from '../world.ts';
 
-const COMMAND_MS_MAX = 60_000;
+const COMMAND_TIMEOUT_MS = 60_000;
 /** The limit for each of stdout and stderr in a container. Further output is discarded. */
 const OUTPUT_BYTES_MAX = 1_048_576;
 /** The exit code of coreutils `timeout`. */
@@ -27,7 +27,7 @@ const execute = promisify(execFile);
  */
 export async function command(name: string, ...parameters: readonly string[]): Promise<string> {
   try {
-    return (await execute(name, [...parameters], { timeout: COMMAND_MS_MAX })).stdout;
+    return (await execute(name, [...parameters], { timeout: COMMAND_TIMEOUT_MS })).stdout;
   } catch (cause) {
     const { stderr = '', message } = cause as { stderr?: string; message: string };
     throw new Error(`${name} ${parameters.join(' ')} failed: ${stderr.trim() || message}`, { cause });
@@ -38,7 +38,7 @@ export async function command(name: string, ...parameters: readonly string[]): P
  * Runs a shell command as root in the container whose init process is `leader`. On timeout, its whole process group is
  * killed.
  */
-export async function runInside(leader: number, shellCommand: string, secondsMax: number): Promise<Ended> {
+export async function runInContainer(leader: number, shellCommand: string, secondsMax: number): Promise<CommandResult> {
   const parameters = [`--target=${leader}`, '--all', '--wdns=/root', '/bin/sh', '-c', shellCommand];
   // `detached` creates a process group that can be killed as a unit.
   const child = spawn('nsenter', parameters, {

@@ -9,10 +9,10 @@ import { command } from './command.ts';
 import { BOOTING_NICENESS } from './precedence.ts';
 
 /** The init process normally appears within 200 ms, but takes longer while twenty containers start. */
-const LEADER_MS_MAX = 60_000;
+const INIT_TIMEOUT_MS = 60_000;
 const POLL_MS = 50;
 /** Allows Cassandra to flush to disk. Each unit also has its own stop timeout, and EC2 waits for minutes. */
-const SHUT_DOWN_MS_MAX = 90_000;
+const SHUT_DOWN_TIMEOUT_MS = 90_000;
 const CGROUPS = '/sys/fs/cgroup';
 
 export interface Container {
@@ -50,9 +50,9 @@ export async function startContainer({ name, hostname, root, consoleFile }: Cont
     '--capability=CAP_NET_ADMIN',
   ];
   // Use nsenter, because with `--network-namespace-path` /sys would show another namespace's interfaces.
-  const entered = 'echo 0 >"$1/cgroup.procs"; shift; exec "$@"';
+  const joinCgroup = 'echo 0 >"$1/cgroup.procs"; shift; exec "$@"';
   const nice = ['nice', `--adjustment=${BOOTING_NICENESS}`];
-  const parameters = ['-c', entered, 'sh', cgroup, ...nice, 'nsenter', `--net=/run/netns/${name}`, ...nspawn];
+  const parameters = ['-c', joinCgroup, 'sh', cgroup, ...nice, 'nsenter', `--net=/run/netns/${name}`, ...nspawn];
   const child = spawn('/bin/sh', parameters, {
     env: { PATH: process.env['PATH'], SYSTEMD_NSPAWN_API_VFS_WRITABLE: 'network' },
     stdio: ['ignore', console, console],
@@ -60,13 +60,13 @@ export async function startContainer({ name, hostname, root, consoleFile }: Cont
     detached: true,
   });
   closeSync(console);
-  let hasEnded = false;
+  let hasExited = false;
   const ended = once(child, 'exit').then(async () => {
-    hasEnded = true;
+    hasExited = true;
     await removeCgroup(cgroup);
   });
   const pid = child.pid ?? 0;
-  const leader = await leaderOf(pid, () => hasEnded);
+  const leader = await waitForInitProcess(pid, () => hasExited);
   if (leader === undefined) {
     child.kill('SIGKILL');
     await ended;
@@ -75,7 +75,7 @@ export async function startContainer({ name, hostname, root, consoleFile }: Cont
     );
   }
   const kill = async () => {
-    if (hasEnded) return;
+    if (hasExited) return;
     signal(leader, 'SIGKILL');
     await ended;
   };
@@ -84,9 +84,9 @@ export async function startContainer({ name, hostname, root, consoleFile }: Cont
     ended,
     kill,
     shutDown: async () => {
-      if (hasEnded) return;
+      if (hasExited) return;
       child.kill('SIGTERM');
-      const timer = setTimeout(() => signal(leader, 'SIGKILL'), SHUT_DOWN_MS_MAX);
+      const timer = setTimeout(() => signal(leader, 'SIGKILL'), SHUT_DOWN_TIMEOUT_MS);
       await ended.finally(() => clearTimeout(timer));
     },
   };
@@ -112,9 +112,9 @@ export async function whileFrozen(name: string, work: () => Promise<void>): Prom
 /**
  * Waits for the init process. Its namespaces are fully set up once the child of systemd-nspawn has executed systemd.
  */
-async function leaderOf(parent: number, hasEnded: () => boolean): Promise<number | undefined> {
-  const deadline = Date.now() + LEADER_MS_MAX;
-  while (!hasEnded() && Date.now() < deadline) {
+async function waitForInitProcess(parent: number, hasExited: () => boolean): Promise<number | undefined> {
+  const deadline = Date.now() + INIT_TIMEOUT_MS;
+  while (!hasExited() && Date.now() < deadline) {
     for (const child of childrenOf(parent)) {
       if (/\/(systemd|init)$/.test(programOf(child))) return child;
     }

@@ -1,14 +1,14 @@
 /** Tracks the local containers and runs the steps that reconcile them with moto's instances. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Balancers, Network, World } from '../world.ts';
-import { illInstances, replaceInstance } from './auto-scaling.ts';
+import type { EmulatedAccount, LoadBalancers, Network } from '../world.ts';
+import { findUnhealthyInstances, replaceInstance } from './auto-scaling.ts';
 import { cgroupOf } from './container.ts';
 import { type Instance, readInstances, releaseInterfaces } from './instances.ts';
-import type { LocalMachine } from './machine.ts';
-import { nextSteps, type Standing, type Step } from './plan.ts';
-import { givePrecedence } from './precedence.ts';
-import { createTurns } from './turns.ts';
+import type { InstanceContainer } from './machine.ts';
+import { type ContainerState, nextSteps, type Step } from './plan.ts';
+import { raiseCpuPriority } from './precedence.ts';
+import { createConcurrencyLimiter } from './turns.ts';
 
 /** The delay after a failed step, and the minimum time from boot to replacement. It prevents tight crash loops. */
 const PAUSE_MS = 5000;
@@ -22,7 +22,7 @@ interface Member {
   /** Moto's description of the instance when it was first seen. */
   readonly instance: Instance;
   /** Undefined until the image and launch settings have been resolved. */
-  local: LocalMachine | undefined;
+  local: InstanceContainer | undefined;
   /** The step in progress. */
   work: Promise<void> | undefined;
   /** Not booted yet, or shut down because the instance is stopped in moto. */
@@ -30,13 +30,13 @@ interface Member {
   /** An operator stopped the instance, so Auto Scaling must not replace it. */
   isHeld: boolean;
   /** The instance is terminated, and its container is about to be removed. */
-  isGivenUp: boolean;
+  isTerminated: boolean;
   /** Whether the load balancer reported it healthy at the last poll. */
-  serves: boolean;
+  isHealthy: boolean;
   /** The start of the current run of failed Auto Scaling health checks. */
   unhealthySince?: number | undefined;
   /** The last error that was logged, to suppress repeats. */
-  fault: string;
+  lastError: string;
 }
 
 export interface Fleet {
@@ -47,12 +47,12 @@ export interface Fleet {
   close(): Promise<void>;
 }
 
-interface FleetParts {
+interface FleetDeps {
   readonly network: Pick<Network, 'isLost'>;
-  readonly balancers: Balancers;
+  readonly balancers: LoadBalancers;
   /** Runs services only in this region. @default - all regions */
   readonly only: string | undefined;
-  readonly prepare: (name: string, instance: Instance) => Promise<LocalMachine>;
+  readonly prepare: (name: string, instance: Instance) => Promise<InstanceContainer>;
   /** Called after each step, and when a container exits. */
   readonly onStep: () => void;
 }
@@ -67,32 +67,32 @@ interface FleetState {
 
 type Steps = { readonly [Name in Step['step']]: (member: Member, instance: Instance) => Promise<void> };
 
-export function createFleet(world: World, parts: FleetParts): Fleet {
+export function createFleet(world: EmulatedAccount, deps: FleetDeps): Fleet {
   const { moto, registry } = world;
-  const { balancers, only, onStep } = parts;
+  const { balancers, only, onStep } = deps;
   const isWanted = ({ region, tags }: Instance) =>
     only === undefined || region === only || tags['picl-idp:role'] === 'ring-node';
   const members = new Map<string, Member>();
   const state: FleetState = { members, instances: [], isClosing: false };
-  const steps = createSteps(world, parts, state);
+  const steps = createSteps(world, deps, state);
 
   function begin({ step, name, instance }: Step): void {
     const member = members.get(name) ?? newMember(name, instance);
     members.set(name, member);
-    member.work = take(step, member, instance).finally(() => {
+    member.work = runStep(step, member, instance).finally(() => {
       member.work = undefined;
       onStep();
     });
   }
 
-  async function take(step: Step['step'], member: Member, instance: Instance): Promise<void> {
+  async function runStep(step: Step['step'], member: Member, instance: Instance): Promise<void> {
     try {
       await steps[step](member, instance);
     } catch (error) {
       if (state.isClosing) return;
       const fault = `${member.name} could not ${step}: ${error instanceof Error ? error.message : error}`;
-      if (fault !== member.fault) process.stderr.write(`instances: ${fault}\n`);
-      member.fault = fault;
+      if (fault !== member.lastError) process.stderr.write(`instances: ${fault}\n`);
+      member.lastError = fault;
       await sleep(PAUSE_MS);
     }
   }
@@ -107,13 +107,13 @@ export function createFleet(world: World, parts: FleetParts): Fleet {
         instances.push(...(await readInstances(moto, region, elastic)).filter(isWanted));
       }
       state.instances = instances;
-      for (const step of nextSteps(instances, [...members.values()].map(standingOf))) begin(step);
+      for (const step of nextSteps(instances, [...members.values()].map(containerStateOf))) begin(step);
 
-      noteServing(members.values(), balancers);
-      const up = [...members.values()].filter((member) => standingOf(member).state === 'up');
+      prioritizeHealthy(members.values(), balancers);
+      const up = [...members.values()].filter((member) => containerStateOf(member).state === 'up');
       const memberOf = ({ id }: Instance) => up.find(({ instance }) => instance.id === id);
       const bootedAt = (instance: Instance) => memberOf(instance)?.local?.bootedAt ?? Date.now();
-      const unhealthy = await illInstances({ moto, balancers }, instances.filter(memberOf), bootedAt);
+      const unhealthy = await findUnhealthyInstances({ moto, balancers }, instances.filter(memberOf), bootedAt);
       for (const member of members.values()) {
         const instance = unhealthy.find((one) => memberOf(one) === member);
         member.unhealthySince = instance && (member.unhealthySince ?? Date.now());
@@ -136,8 +136,8 @@ export function createFleet(world: World, parts: FleetParts): Fleet {
   };
 }
 
-function createSteps({ moto }: World, { network, prepare, onStep }: FleetParts, state: FleetState): Steps {
-  const takeTurn = createTurns(BOOTS_MAX);
+function createSteps({ moto }: EmulatedAccount, { network, prepare, onStep }: FleetDeps, state: FleetState): Steps {
+  const limitBoots = createConcurrencyLimiter(BOOTS_MAX);
   return {
     boot: async (member, instance) => {
       const local = member.local ?? (await prepare(member.name, instance));
@@ -145,7 +145,7 @@ function createSteps({ moto }: World, { network, prepare, onStep }: FleetParts, 
       const boot = async () => {
         if (!state.isClosing) await local.boot(instance, onStep);
       };
-      await takeTurn(boot).catch(async (error: unknown) => {
+      await limitBoots(boot).catch(async (error: unknown) => {
         await local.end('killed');
         throw error;
       });
@@ -160,7 +160,7 @@ function createSteps({ moto }: World, { network, prepare, onStep }: FleetParts, 
       await member.local?.end('killed');
       await sleep(Math.max(0, (member.local?.bootedAt ?? Date.now()) + PAUSE_MS - Date.now()));
       await replaceInstance({ moto, network }, instance, state.instances);
-      member.isGivenUp = true;
+      member.isTerminated = true;
     },
     remove: async ({ name, local, instance: { id, region } }) => {
       await local?.end('shut down');
@@ -175,15 +175,15 @@ function createSteps({ moto }: World, { network, prepare, onStep }: FleetParts, 
  * Raises an instance's CPU priority each time it becomes healthy, because restarted processes have the low boot
  * priority.
  */
-function noteServing(members: Iterable<Member>, balancers: Balancers): void {
+function prioritizeHealthy(members: Iterable<Member>, balancers: LoadBalancers): void {
   const healthy = new Set(balancers.health().flatMap(({ state, targetId }) => (state === 'healthy' ? targetId : [])));
   for (const member of members) {
     const addresses = member.local?.description.links.map(({ address }) => address) ?? [];
-    const served = member.serves;
-    member.serves = [member.instance.id, ...addresses].some((id) => healthy.has(id));
+    const wasHealthy = member.isHealthy;
+    member.isHealthy = [member.instance.id, ...addresses].some((id) => healthy.has(id));
     // A load generator has no health check and can start work at any time. At low priority it would fall behind.
     const isGenerator = member.local !== undefined && member.instance.tags['picl-idp:role'] === 'generator';
-    if ((member.serves && !served) || isGenerator) givePrecedence(cgroupOf(member.name));
+    if ((member.isHealthy && !wasHealthy) || isGenerator) raiseCpuPriority(cgroupOf(member.name));
   }
 }
 
@@ -195,14 +195,14 @@ function newMember(name: string, instance: Instance): Member {
     work: undefined,
     isDown: true,
     isHeld: false,
-    isGivenUp: false,
-    serves: false,
-    fault: '',
+    isTerminated: false,
+    isHealthy: false,
+    lastError: '',
   };
 }
 
-function standingOf({ name, instance, local, work, isDown, isHeld, isGivenUp }: Member): Standing {
+function containerStateOf({ name, instance, local, work, isDown, isHeld, isTerminated }: Member): ContainerState {
   const runs = local?.leader !== undefined;
-  const state = work !== undefined ? 'busy' : isGivenUp ? 'given up' : runs ? 'up' : isDown ? 'down' : 'ended';
+  const state = work !== undefined ? 'busy' : isTerminated ? 'given up' : runs ? 'up' : isDown ? 'down' : 'ended';
   return { name, instance, state, isHeld, links: local?.description.links ?? [], volumeIds: local?.volumeIds ?? [] };
 }

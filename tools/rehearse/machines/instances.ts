@@ -40,7 +40,7 @@ export interface Launch {
 }
 
 const GROUP_TAG = 'aws:autoscaling:groupName';
-const LIVING = ['pending', 'running', 'stopping', 'stopped'];
+const NON_TERMINATED_STATES = ['pending', 'running', 'stopping', 'stopped'];
 
 const instancesSchema = z.object({
   Reservations: z.array(
@@ -82,9 +82,9 @@ export async function readInstances(
   elasticAddresses: ReadonlySet<string> = new Set(),
 ): Promise<readonly Instance[]> {
   const elastic = (address = '') => (elasticAddresses.has(address) ? address : undefined);
-  const parameters = { Filters: [{ Name: 'instance-state-name', Values: LIVING }] };
-  const answer = await moto.call({ service: 'ec2', region, operation: 'DescribeInstances', parameters });
-  const instances = instancesSchema.parse(answer).Reservations.flatMap((one) => one.Instances);
+  const parameters = { Filters: [{ Name: 'instance-state-name', Values: NON_TERMINATED_STATES }] };
+  const response = await moto.call({ service: 'ec2', region, operation: 'DescribeInstances', parameters });
+  const instances = instancesSchema.parse(response).Reservations.flatMap((one) => one.Instances);
   return instances.map((one) => ({
     id: one.InstanceId,
     region,
@@ -139,13 +139,13 @@ const profileSchema = z.object({ InstanceProfile: z.object({ Roles: z.array(z.ob
  * @throws RangeError if the instance is not in an Auto Scaling group, which our templates never cause.
  */
 export async function readLaunch(moto: Moto, { id, region, tags }: Instance): Promise<Launch> {
-  const ask = (service: string, operation: string, parameters: object) =>
+  const call = (service: string, operation: string, parameters: object) =>
     moto.call({ service, region, operation, parameters });
   const names = { AutoScalingGroupNames: [groupOf(tags) ?? ''] };
-  const [group] = groupSchema.parse(await ask('autoscaling', 'DescribeAutoScalingGroups', names)).AutoScalingGroups;
+  const [group] = groupSchema.parse(await call('autoscaling', 'DescribeAutoScalingGroups', names)).AutoScalingGroups;
   if (group === undefined) throw new RangeError(`${id} is not in an Auto Scaling group, so its image is unknown`);
   const { LaunchTemplateId, Version } = group.LaunchTemplate;
-  const versions = await ask('ec2', 'DescribeLaunchTemplateVersions', { LaunchTemplateId, Versions: [Version] });
+  const versions = await call('ec2', 'DescribeLaunchTemplateVersions', { LaunchTemplateId, Versions: [Version] });
   const { LaunchTemplateData: data } = versionSchema.parse(versions).LaunchTemplateVersions[0];
   const profile = data.IamInstanceProfile?.Name ?? data.IamInstanceProfile?.Arn?.split('/').at(-1);
   return {
@@ -157,8 +157,8 @@ export async function readLaunch(moto: Moto, { id, region, tags }: Instance): Pr
   };
 
   async function roleOf(InstanceProfileName: string): Promise<string> {
-    const answer = profileSchema.parse(await ask('iam', 'GetInstanceProfile', { InstanceProfileName }));
-    return answer.InstanceProfile.Roles[0]?.RoleName ?? '';
+    const response = profileSchema.parse(await call('iam', 'GetInstanceProfile', { InstanceProfileName }));
+    return response.InstanceProfile.Roles[0]?.RoleName ?? '';
   }
 }
 
@@ -181,16 +181,16 @@ const interfacesSchema = z.object({
  * volumes.
  */
 export async function releaseInterfaces(moto: Moto, { id, region }: Pick<Instance, 'id' | 'region'>): Promise<void> {
-  const ask = (operation: string, parameters: object) => moto.call({ service: 'ec2', region, operation, parameters });
+  const call = (operation: string, parameters: object) => moto.call({ service: 'ec2', region, operation, parameters });
   const filters = { Filters: [{ Name: 'attachment.instance-id', Values: [id] }] };
-  const { NetworkInterfaces: left } = interfacesSchema.parse(await ask('DescribeNetworkInterfaces', filters));
+  const { NetworkInterfaces: attached } = interfacesSchema.parse(await call('DescribeNetworkInterfaces', filters));
   // Moto cannot detach an instance's last interface, so handle the primary interface last.
-  const others = left.filter(({ Attachment: { DeviceIndex: index } }) => index > 0);
+  const others = attached.filter(({ Attachment: { DeviceIndex: index } }) => index > 0);
   for (const { Attachment: attachment } of others) {
-    await ask('DetachNetworkInterface', { AttachmentId: attachment.AttachmentId });
+    await call('DetachNetworkInterface', { AttachmentId: attachment.AttachmentId });
   }
-  for (const { NetworkInterfaceId } of left.filter((one) => !others.includes(one))) {
-    await ask('DeleteNetworkInterface', { NetworkInterfaceId });
+  for (const { NetworkInterfaceId } of attached.filter((one) => !others.includes(one))) {
+    await call('DeleteNetworkInterface', { NetworkInterfaceId });
   }
 }
 
@@ -201,6 +201,6 @@ const typesSchema = z.object({
 /** Returns the memory size of an instance type. */
 export async function readMemoryMiB(moto: Moto, { region, type }: Pick<Instance, 'region' | 'type'>): Promise<number> {
   const parameters = { InstanceTypes: [type] };
-  const answer = await moto.call({ service: 'ec2', region, operation: 'DescribeInstanceTypes', parameters });
-  return typesSchema.parse(answer).InstanceTypes[0].MemoryInfo.SizeInMiB;
+  const response = await moto.call({ service: 'ec2', region, operation: 'DescribeInstanceTypes', parameters });
+  return typesSchema.parse(response).InstanceTypes[0].MemoryInfo.SizeInMiB;
 }

@@ -15,7 +15,7 @@ import type { Volumes } from './volumes.ts';
  * Systemd starts in about a second, or about ten while twenty containers boot. After this timeout, `boot` returns
  * anyway.
  */
-const BOOT_MS_MAX = 60_000;
+const BOOT_TIMEOUT_MS = 60_000;
 const POLL_MS = 100;
 
 interface MachineOptions {
@@ -27,7 +27,7 @@ interface MachineOptions {
   readonly memoryMiB: number;
 }
 
-interface MachineParts {
+interface MachineDeps {
   readonly network: Network;
   readonly volumes: Volumes;
   /** A tmpfs directory that disappears with the sandbox. */
@@ -35,10 +35,10 @@ interface MachineParts {
 }
 
 /** Methods must be called sequentially, except `end`, which may be called at any time. */
-export interface LocalMachine {
+export interface InstanceContainer {
   readonly description: Machine;
   /** True from just before boot (when the container fetches its metadata) until its network namespace is removed. */
-  readonly isThere: boolean;
+  readonly isOnNetwork: boolean;
   /** The init PID. Undefined if the container is not running or is being stopped. */
   readonly leader: number | undefined;
   /** The last boot time, in ms since the epoch. */
@@ -57,9 +57,12 @@ export interface LocalMachine {
   remove(): Promise<void>;
 }
 
-export function createMachine(options: MachineOptions, { network, volumes, folder }: MachineParts): LocalMachine {
+export function createInstanceContainer(
+  options: MachineOptions,
+  { network, volumes, folder }: MachineDeps,
+): InstanceContainer {
   const { name, instance: first, launch, image } = options;
-  const [own, upper] = [join(folder, name), join(folder, name, 'upper')];
+  const [directory, upper] = [join(folder, name), join(folder, name, 'upper')];
   let links: readonly Link[] = [];
   let volumeIds: readonly string[] = [];
   let container: Container | undefined;
@@ -74,14 +77,14 @@ export function createMachine(options: MachineOptions, { network, volumes, folde
   };
 
   async function root(): Promise<string> {
-    if (existsSync(join(own, 'root'))) return join(own, 'root');
-    await mkdir(own, { recursive: true });
+    if (existsSync(join(directory, 'root'))) return join(directory, 'root');
+    await mkdir(directory, { recursive: true });
     const address = first.interfaces[0]?.address ?? '';
     await writeMachineFiles(upper, { ...options, hostname: first.hostname, address });
-    return mountRoot(image, { folder: own, upper });
+    return mountRoot(image, { folder: directory, upper });
   }
 
-  async function plug(link: Link): Promise<void> {
+  async function attachInterface(link: Link): Promise<void> {
     const before = links.find(({ macAddress }) => macAddress === link.macAddress);
     if (before === undefined) {
       await network.addLink(name, link);
@@ -106,14 +109,14 @@ export function createMachine(options: MachineOptions, { network, volumes, folde
     volumeIds = [];
   }
 
-  const machine: LocalMachine = {
+  const machine: InstanceContainer = {
     get description() {
       const { id: instanceId, region, zone, tags } = first;
       const { userData, roleName } = launch;
       const role = tags['picl-idp:role'] ?? '';
       return { name, instanceId, region, zone, role, links, userData, roleName, pid: machine.leader };
     },
-    get isThere() {
+    get isOnNetwork() {
       return hasHost;
     },
     get leader() {
@@ -133,7 +136,7 @@ export function createMachine(options: MachineOptions, { network, volumes, folde
       hasHost = true;
       links = primary;
       await network.addHost(name, primary);
-      const consoleFile = join(own, 'console');
+      const consoleFile = join(directory, 'console');
       const started = await startContainer({ name, hostname: first.hostname, root: await root(), consoleFile });
       container = started;
       void started.ended.then(() => {
@@ -142,7 +145,7 @@ export function createMachine(options: MachineOptions, { network, volumes, folde
       });
       await machine.adjust(instance);
       while (
-        Date.now() < bootedAt + BOOT_MS_MAX &&
+        Date.now() < bootedAt + BOOT_TIMEOUT_MS &&
         container &&
         !existsSync(join(upper, 'var/lib/rehearsal/user-data'))
       ) {
@@ -150,15 +153,15 @@ export function createMachine(options: MachineOptions, { network, volumes, folde
       }
     },
     adjust: async (instance) => {
-      for (const link of instance.interfaces.map(linkOf)) await plug(link);
+      for (const link of instance.interfaces.map(linkOf)) await attachInterface(link);
       if (container === undefined) return;
-      const place = { name, leader: container.leader, region: first.region };
+      const target = { name, leader: container.leader, region: first.region };
       for (const id of volumeIds.filter((one) => !instance.volumeIds.includes(one))) {
-        await volumes.unplug(id, place);
+        await volumes.detach(id, target);
         volumeIds = volumeIds.filter((one) => one !== id);
       }
       for (const id of instance.volumeIds.filter((one) => !volumeIds.includes(one))) {
-        if (await volumes.plug(id, place)) volumeIds = [...volumeIds, id];
+        if (await volumes.attach(id, target)) volumeIds = [...volumeIds, id];
       }
     },
     end: (how) => {
@@ -168,8 +171,8 @@ export function createMachine(options: MachineOptions, { network, volumes, folde
       return ending;
     },
     remove: async () => {
-      if (existsSync(join(own, 'root'))) await command('umount', '--lazy', join(own, 'root'));
-      await rm(own, { recursive: true, force: true });
+      if (existsSync(join(directory, 'root'))) await command('umount', '--lazy', join(directory, 'root'));
+      await rm(directory, { recursive: true, force: true });
     },
   };
   return machine;

@@ -4,7 +4,7 @@
  * @param wanted a full name such as `webhead-1.us-east-1`. The region may be omitted if the rest is unique.
  * @throws RangeError that lists the valid names.
  */
-export function named(names: readonly string[], wanted: string): string {
+export function resolveInstanceName(names: readonly string[], wanted: string): string {
   const found = names.filter((name) => name === wanted || name.startsWith(`${wanted}.`));
   const [name] = found;
   if (name !== undefined && found.length === 1) return name;

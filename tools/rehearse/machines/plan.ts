@@ -9,7 +9,7 @@ const MACHINE_TAG = 'picl-idp:machine';
 const NUMBERED_ACROSS_REGIONS = 'ring-node';
 
 /** The local state of an instance's container. */
-export interface Standing {
+export interface ContainerState {
   readonly name: string;
   /** Moto's description of the instance when it was first seen. */
   readonly instance: Instance;
@@ -39,7 +39,7 @@ export interface Step {
 }
 
 /** Returns the next step for each instance that needs one. */
-export function nextSteps(instances: readonly Instance[], machines: readonly Standing[]): readonly Step[] {
+export function nextSteps(instances: readonly Instance[], machines: readonly ContainerState[]): readonly Step[] {
   const steps = machines.flatMap((machine) => stepOf(machine, instances) ?? []);
   const taken = new Set(machines.map(({ name }) => name));
   const known = new Set(machines.map(({ instance }) => instance.id));
@@ -54,7 +54,7 @@ export function nextSteps(instances: readonly Instance[], machines: readonly Sta
   return steps;
 }
 
-function stepOf(machine: Standing, instances: readonly Instance[]): Step | undefined {
+function stepOf(machine: ContainerState, instances: readonly Instance[]): Step | undefined {
   const { name, state, isHeld } = machine;
   const instance = instances.find(({ id }) => id === machine.instance.id);
   if (state === 'busy') return undefined;
@@ -66,11 +66,11 @@ function stepOf(machine: Standing, instances: readonly Instance[]): Step | undef
     return isHeld ? undefined : { step: 'replace', name, instance };
   }
   if (state === 'down') return { step: 'boot', name, instance };
-  const isPlugged =
+  const isUpToDate =
     instance.interfaces.every(({ macAddress, elasticAddress }) =>
       machine.links.some((link) => link.macAddress === macAddress && link.elasticAddress === elasticAddress),
     ) && isSame(instance.volumeIds, machine.volumeIds);
-  return isPlugged ? undefined : { step: 'adjust', name, instance };
+  return isUpToDate ? undefined : { step: 'adjust', name, instance };
 }
 
 function isSame(some: readonly string[], others: readonly string[]): boolean {
@@ -88,8 +88,8 @@ export function nameOf(
 ): string | undefined {
   const role = tags[ROLE_TAG] ?? 'machine';
   const suffix = role === NUMBERED_ACROSS_REGIONS ? '' : `.${region}`;
-  const own = tags[MACHINE_TAG]?.split('/').at(-1);
-  if (own !== undefined) return taken.has(`${own}${suffix}`) ? undefined : `${own}${suffix}`;
+  const fixedName = tags[MACHINE_TAG]?.split('/').at(-1);
+  if (fixedName !== undefined) return taken.has(`${fixedName}${suffix}`) ? undefined : `${fixedName}${suffix}`;
   for (let number = 1; ; number += 1) {
     const name = `${role}-${number}${suffix}`;
     if (!taken.has(name)) return name;

@@ -13,23 +13,24 @@ export const BOOTING_NICENESS = 7;
  * Raises the priority of every process in a container. This includes the password hasher, which should yield only to
  * its own instance.
  */
-export function givePrecedence(cgroup: string): void {
+export function raiseCpuPriority(cgroup: string): void {
   for (const file of globSync(`${cgroup}/**/cgroup.procs`)) {
-    unlessEnded(() => {
-      for (const pid of readFileSync(file, 'utf8').split('\n').filter(Boolean)) unlessEnded(() => raise(pid));
+    ignoreExited(() => {
+      for (const pid of readFileSync(file, 'utf8').split('\n').filter(Boolean))
+        ignoreExited(() => raiseProcessPriority(pid));
     });
   }
 }
 
-function raise(pid: string): void {
-  for (const thread of readdirSync(`/proc/${pid}/task`)) unlessEnded(() => setPriority(Number(thread), 0));
+function raiseProcessPriority(pid: string): void {
+  for (const thread of readdirSync(`/proc/${pid}/task`)) ignoreExited(() => setPriority(Number(thread), 0));
   // With autogroup scheduling, a thread's nice value applies only within its session. Kernels without autogroups lack
   // this file.
   writeFileSync(`/proc/${pid}/autogroup`, String(-BOOTING_NICENESS));
 }
 
 /** Ignores the errors caused by a unit, process or thread that has just exited. */
-function unlessEnded(work: () => void): void {
+function ignoreExited(work: () => void): void {
   try {
     work();
   } catch (error) {

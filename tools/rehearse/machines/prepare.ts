@@ -2,10 +2,10 @@
 
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Network, World } from '../world.ts';
+import type { EmulatedAccount, Network } from '../world.ts';
 import { type Instance, readLaunch, readMemoryMiB } from './instances.ts';
-import { createMachine, type LocalMachine } from './machine.ts';
-import { makeLayer } from './root.ts';
+import { createInstanceContainer, type InstanceContainer } from './machine.ts';
+import { createRehearsalLayer } from './root.ts';
 import type { Volumes } from './volumes.ts';
 
 interface PrepareOptions {
@@ -18,10 +18,10 @@ interface PrepareOptions {
 }
 
 /** @returns a function that configures an instance's container without starting it. */
-export function createPreparation(
-  { moto, registry, authority }: World,
-  { images, folder, ...parts }: PrepareOptions,
-): (name: string, instance: Instance) => Promise<LocalMachine> {
+export function createContainerFactory(
+  { moto, registry, authority }: EmulatedAccount,
+  { images, folder, ...deps }: PrepareOptions,
+): (name: string, instance: Instance) => Promise<InstanceContainer> {
   const layers = new Map<string, Promise<string>>();
   const memory = new Map<string, Promise<number>>();
 
@@ -30,27 +30,27 @@ export function createPreparation(
     const image = images.get(launch.imageParameter);
     if (image === undefined)
       throw new RangeError(`${name} needs the image ${launch.imageParameter}, which has not been built`);
-    const layer = await once(layers, image, async () => {
+    const layer = await memoize(layers, image, async () => {
       const own = await mkdtemp(join(folder, 'layer-'));
-      return makeLayer(image, { folder: own, certificate: authority.certificate });
+      return createRehearsalLayer(image, { folder: own, certificate: authority.certificate });
     });
-    const memoryMiB = await once(memory, instance.type, () => readMemoryMiB(moto, instance));
+    const memoryMiB = await memoize(memory, instance.type, () => readMemoryMiB(moto, instance));
     const network = String(registry.byPhysicalId(instance.vpcId, instance.region)?.declared['CidrBlock']);
     const nameServer = nameServerOf(network);
-    return createMachine(
+    return createInstanceContainer(
       { name, instance, launch, image: [layer, image], nameServer, memoryMiB },
-      { folder, ...parts },
+      { folder, ...deps },
     );
   };
 }
 
 /** Shares one promise per key between callers. A rejected promise is evicted, so that the next caller retries. */
-function once<Value>(made: Map<string, Promise<Value>>, key: string, make: () => Promise<Value>): Promise<Value> {
-  const known = made.get(key);
+function memoize<Value>(cache: Map<string, Promise<Value>>, key: string, make: () => Promise<Value>): Promise<Value> {
+  const known = cache.get(key);
   if (known !== undefined) return known;
   const value = make();
-  made.set(key, value);
-  value.catch(() => made.delete(key));
+  cache.set(key, value);
+  value.catch(() => cache.delete(key));
   return value;
 }
 

@@ -78,7 +78,7 @@ primary=$(address_of ens5)
 printf 'address flush dev ens6\\naddress replace %s dev ens6\\n' "\${attached%/*}/\${primary#*/}" | ip -4 -batch -
 `;
 
-const AUTHORITY_FILE = 'usr/local/share/ca-certificates/rehearsal.crt';
+const CA_FILE = 'usr/local/share/ca-certificates/rehearsal.crt';
 
 const LAYER_FILES: Readonly<Record<string, string>> = {
   'etc/systemd/system/rehearsal-user-data.service': USER_DATA_UNIT,
@@ -94,11 +94,11 @@ const LAYER_FILES: Readonly<Record<string, string>> = {
   'etc/systemd/system/picl-idp-.service.d/rehearsal.conf':
     '[Service]\nBindReadOnlyPaths=/etc/rehearsal/meminfo:/proc/meminfo\n',
   // The box passes this variable to its child processes, but not NODE_USE_SYSTEM_CA.
-  'etc/systemd/system/picl-idp-box.service.d/rehearsal.conf': `[Service]\nEnvironment=NODE_EXTRA_CA_CERTS=/${AUTHORITY_FILE}\n`,
+  'etc/systemd/system/picl-idp-box.service.d/rehearsal.conf': `[Service]\nEnvironment=NODE_EXTRA_CA_CERTS=/${CA_FILE}\n`,
   'etc/systemd/system/picl-idp-cassandra.service.d/rehearsal.conf': `[Service]\nEnvironment="_JAVA_OPTIONS=${CASSANDRA_JAVA_OPTIONS}"\n`,
 };
 
-const WANTED = [
+const ENABLED_UNITS = [
   ['multi-user.target', 'rehearsal-user-data.service'],
   ['sysinit.target', 'proc-meminfo.mount'],
 ] as const;
@@ -107,7 +107,7 @@ const WANTED = [
  * Creates the rehearsal layer for an image.
  * @param certificate the CA certificate that instances must trust.
  */
-export async function makeLayer(
+export async function createRehearsalLayer(
   image: string,
   { folder, certificate }: { folder: string; certificate: string },
 ): Promise<string> {
@@ -115,23 +115,23 @@ export async function makeLayer(
   for (const [path, text] of Object.entries(LAYER_FILES)) await write(join(layer, path), text);
   await write(join(layer, 'usr/local/sbin/rehearsal-user-data'), USER_DATA_SCRIPT, 0o755);
   await write(join(layer, 'usr/local/sbin/rehearsal-hotplug'), HOTPLUG_SCRIPT, 0o755);
-  for (const [target, unit] of WANTED) {
+  for (const [target, unit] of ENABLED_UNITS) {
     const wants = join(layer, `etc/systemd/system/${target}.wants`);
     await mkdir(wants, { recursive: true });
     await symlink(`/etc/systemd/system/${unit}`, join(wants, unit));
   }
-  await trust(certificate, { image, layer });
+  await installCa(certificate, { image, layer });
   return layer;
 }
 
 /** Installs one CA certificate. `update-ca-certificates` would spend seconds of CPU time on all the others. */
-async function trust(certificate: string, { image, layer }: { image: string; layer: string }): Promise<void> {
-  const own = join(layer, AUTHORITY_FILE);
+async function installCa(certificate: string, { image, layer }: { image: string; layer: string }): Promise<void> {
+  const own = join(layer, CA_FILE);
   await write(own, certificate);
   const all = 'etc/ssl/certs/ca-certificates.crt';
   await write(join(layer, all), `${await readFile(join(image, all), 'utf8')}${certificate.trim()}\n`);
   const hash = (await command('openssl', 'x509', '-noout', '-subject_hash', '-in', own)).trim();
-  await symlink(`/${AUTHORITY_FILE}`, join(layer, `etc/ssl/certs/${hash}.0`));
+  await symlink(`/${CA_FILE}`, join(layer, `etc/ssl/certs/${hash}.0`));
 }
 
 interface MachineFiles {

@@ -1,9 +1,11 @@
 /** A FIFO concurrency limiter. */
 
 /** @returns a function that runs a task as soon as a slot is free. */
-export function createTurns(atOnceMax: number): <Value>(work: () => Promise<Value>) => Promise<Value> {
+export function createConcurrencyLimiter(
+  maxConcurrency: number,
+): <Value>(work: () => Promise<Value>) => Promise<Value> {
   const waiting: (() => void)[] = [];
-  let free = atOnceMax;
+  let free = maxConcurrency;
   return async (work) => {
     if (free > 0) free -= 1;
     else await new Promise<void>((resolve) => waiting.push(resolve));

@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { sampledRanges } from '../../../app/machine/blank-device.ts';
 import { VOLUME_TAG } from '../../../lib/names.ts';
-import type { World } from '../world.ts';
+import type { EmulatedAccount } from '../world.ts';
 import { command } from './command.ts';
 
-const BYTES_A_GIB = 2 ** 30;
+const BYTES_PER_GIB = 2 ** 30;
 
 const describedSchema = z.object({
   Volumes: z.tuple([
@@ -30,7 +30,7 @@ export interface VolumeFiles {
 }
 
 /** @param folder holds one file per volume. Files are named by tag, because moto assigns new IDs on every start. */
-export function createVolumeFiles({ moto }: Pick<World, 'moto'>, folder: string): VolumeFiles {
+export function createVolumeFiles({ moto }: Pick<EmulatedAccount, 'moto'>, folder: string): VolumeFiles {
   const idOfFile = new Map<string, string>();
   const snapshots = join(folder, 'snapshots');
   rmSync(snapshots, { recursive: true, force: true });
@@ -51,11 +51,11 @@ export function createVolumeFiles({ moto }: Pick<World, 'moto'>, folder: string)
     await mkdir(snapshots, { recursive: true });
     if (!existsSync(file)) {
       // Write to a temporary file, so that a partial copy is never mistaken for the volume.
-      if (SnapshotId === '') writeNewVolume(`${file}.part`, Size * BYTES_A_GIB);
+      if (SnapshotId === '') writeNewVolume(`${file}.part`, Size * BYTES_PER_GIB);
       else await command('cp', join(snapshots, SnapshotId), `${file}.part`);
       await rename(`${file}.part`, file);
     }
-    await truncate(file, Size * BYTES_A_GIB);
+    await truncate(file, Size * BYTES_PER_GIB);
     return file;
   };
   return {

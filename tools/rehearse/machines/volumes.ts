@@ -1,8 +1,8 @@
 /** Attaches emulated EBS volumes to containers as loop devices. */
 
 import { type FileHandle, open } from 'node:fs/promises';
-import type { World } from '../world.ts';
-import { command, runInside } from './command.ts';
+import type { EmulatedAccount } from '../world.ts';
+import { command, runInContainer } from './command.ts';
 import { createVolumeFiles, type VolumeFiles } from './volume-files.ts';
 
 const LOOP_MAJOR = 7;
@@ -13,20 +13,20 @@ export interface Volumes extends Pick<VolumeFiles, 'snapshot'> {
    * Creates the device node and its by-id symlink in a running container, as on EC2.
    * @returns false if the volume is still attached to another instance.
    */
-  plug(volumeId: string, machine: Place): Promise<boolean>;
+  attach(volumeId: string, machine: AttachTarget): Promise<boolean>;
   /** Removes the device from a running container. */
-  unplug(volumeId: string, machine: Place): Promise<void>;
+  detach(volumeId: string, machine: AttachTarget): Promise<void>;
   /** Releases all volumes of a stopped instance. */
   release(machineName: string): Promise<void>;
 }
 
-interface Place {
+interface AttachTarget {
   readonly name: string;
   readonly leader: number;
   readonly region: string;
 }
 
-interface Plugged {
+interface Attachment {
   readonly machineName: string;
   readonly device: string;
   /** Keeps the loop device alive. The kernel frees it on last close, even if this process crashes. */
@@ -34,39 +34,39 @@ interface Plugged {
 }
 
 /** @param folder the directory for the volume files. */
-export function createVolumes(world: Pick<World, 'moto'>, folder: string): Volumes {
-  const plugged = new Map<string, Plugged>();
+export function createVolumes(world: Pick<EmulatedAccount, 'moto'>, folder: string): Volumes {
+  const attachments = new Map<string, Attachment>();
   const { fileOf, snapshot } = createVolumeFiles(world, folder);
   return {
     snapshot,
-    plug: async (volumeId, { name, leader, region }) => {
-      if (plugged.has(volumeId)) return plugged.get(volumeId)?.machineName === name;
+    attach: async (volumeId, { name, leader, region }) => {
+      if (attachments.has(volumeId)) return attachments.get(volumeId)?.machineName === name;
       const loop = (await command('losetup', '--find', '--show', await fileOf(volumeId, region))).trim();
       const handle = await open(loop, 'r');
       // Detaching an open loop device only marks it for removal on last close.
       await command('losetup', '--detach', loop);
-      const taken = [...plugged.values()].filter((one) => one.machineName === name).map(({ device }) => device);
+      const taken = [...attachments.values()].filter((one) => one.machineName === name).map(({ device }) => device);
       const device = [1, 2, 3, 4, 5, 6, 7, 8]
         .map((number) => `/dev/nvme${number}n1`)
         .find((one) => !taken.includes(one));
-      plugged.set(volumeId, { machineName: name, device: device ?? '', handle });
-      await inside(
+      attachments.set(volumeId, { machineName: name, device: device ?? '', handle });
+      await runOrThrow(
         leader,
-        `mknod -m 660 ${device} b ${LOOP_MAJOR} ${loop.replace(/\D/g, '')} && mkdir -p /dev/disk/by-id && ln -sfn ${device} ${linkOf(volumeId)}`,
+        `mknod -m 660 ${device} b ${LOOP_MAJOR} ${loop.replace(/\D/g, '')} && mkdir -p /dev/disk/by-id && ln -sfn ${device} ${deviceLinkOf(volumeId)}`,
       );
       return true;
     },
-    unplug: async (volumeId, { name, leader }) => {
-      const one = plugged.get(volumeId);
+    detach: async (volumeId, { name, leader }) => {
+      const one = attachments.get(volumeId);
       if (one?.machineName !== name) return;
-      await inside(leader, `rm -f ${linkOf(volumeId)} ${one.device}`);
-      plugged.delete(volumeId);
+      await runOrThrow(leader, `rm -f ${deviceLinkOf(volumeId)} ${one.device}`);
+      attachments.delete(volumeId);
       await one.handle.close();
     },
     release: async (machineName) => {
-      for (const [volumeId, one] of plugged) {
+      for (const [volumeId, one] of attachments) {
         if (one.machineName !== machineName) continue;
-        plugged.delete(volumeId);
+        attachments.delete(volumeId);
         await one.handle.close();
       }
     },
@@ -74,11 +74,11 @@ export function createVolumes(world: Pick<World, 'moto'>, folder: string): Volum
 }
 
 /** An EBS volume's serial number is its id without the hyphen. */
-function linkOf(volumeId: string): string {
+function deviceLinkOf(volumeId: string): string {
   return `/dev/disk/by-id/nvme-Amazon_Elastic_Block_Store_${volumeId.replace('-', '')}`;
 }
 
-async function inside(leader: number, shellCommand: string): Promise<void> {
-  const { code, stderr } = await runInside(leader, shellCommand, PLUG_SECONDS_MAX);
+async function runOrThrow(leader: number, shellCommand: string): Promise<void> {
+  const { code, stderr } = await runInContainer(leader, shellCommand, PLUG_SECONDS_MAX);
   if (code !== 0) throw new Error(`${shellCommand} exited with ${code}: ${stderr.trim()}`);
 }

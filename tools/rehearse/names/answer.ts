@@ -1,17 +1,17 @@
 /** Resolves DNS queries as Route 53 would, for a client in a VPC or on the internet. */
 
 import { covers } from '../../topology/cidr.ts';
-import type { Balancer } from '../balancers/declared.ts';
-import { PUBLIC_AUTHORITY_NAMES } from '../public-authority.ts';
+import type { LoadBalancer } from '../balancers/declared.ts';
+import { ACME_HOST_NAMES } from '../public-authority.ts';
 import { INTERNET, publicAddressOf } from '../world.ts';
-import { type DeclaredNames, type NameRecord, plainName } from './declared.ts';
+import { type DnsConfig, type DnsRecord, normalizeDnsName } from './declared.ts';
 
-export interface Question {
+export interface DnsQuery {
   readonly name: string;
   readonly type: string;
 }
 
-export interface Answer {
+export interface ResolvedRecord {
   readonly name: string;
   readonly type: string;
   readonly seconds: number;
@@ -20,54 +20,54 @@ export interface Answer {
 }
 
 /** Routing state that changes between deployments. */
-export interface Circumstances {
+export interface RoutingState {
   /** The region with the lowest latency for internet clients. */
   readonly nearestRegion: string;
-  isWell(checkId: string): boolean;
-  hasHealthyTargets(balancer: Balancer): boolean;
+  isHealthy(checkId: string): boolean;
+  hasHealthyTargets(balancer: LoadBalancer): boolean;
   /** Regions and zones that are down, such as `us-east-1a`. */
   readonly lostPlaces: ReadonlySet<string>;
 }
 
 /** A longer CNAME chain is treated as a configuration error. */
 const ALIASES_MAX = 8;
-const AWS_SECONDS = 60;
+const AWS_TTL_SECONDS = 60;
 
 /**
  * @param region the region of the client's VPC, or undefined for an internet client.
  * @returns undefined if the name does not exist (NXDOMAIN), or an empty array if it has no record of this type.
  */
-export function answer(
-  names: DeclaredNames,
-  question: Question,
+export function resolveQuery(
+  names: DnsConfig,
+  query: DnsQuery,
   region: string | undefined,
-  now: Circumstances,
+  state: RoutingState,
   depth = 0,
-): readonly Answer[] | undefined {
+): readonly ResolvedRecord[] | undefined {
   if (depth > ALIASES_MAX) return undefined;
-  const { name, type } = question;
-  const own = othersNames(names, name, region, now);
-  if (own !== undefined) {
-    return type === 'A' ? own.map((value) => ({ name, type, seconds: AWS_SECONDS, value })) : [];
+  const { name, type } = query;
+  const external = resolveExternalName(names, name, region, state);
+  if (external !== undefined) {
+    return type === 'A' ? external.map((value) => ({ name, type, seconds: AWS_TTL_SECONDS, value })) : [];
   }
-  const records = recordsSeen(names, name, region);
+  const records = visibleRecords(names, name, region);
   const named = records.filter((record) => record.name === name);
   if (named.length === 0) return records.some((record) => record.name.endsWith(`.${name}`)) ? [] : undefined;
   const other = named.find((record) => record.type === 'CNAME');
   if (other !== undefined && type !== 'CNAME') {
     const [value = ''] = other.values;
-    const target = { name: plainName(value), type };
+    const target = { name: normalizeDnsName(value), type };
     const link = { name, type: 'CNAME', seconds: other.seconds, value };
-    return [link, ...(answer(names, target, region, now, depth + 1) ?? [])];
+    return [link, ...(resolveQuery(names, target, region, state, depth + 1) ?? [])];
   }
-  const chosen = choose(
+  const chosen = applyLatencyRouting(
     names,
     named.filter((record) => record.type === type),
-    region ?? now.nearestRegion,
-    now,
+    region ?? state.nearestRegion,
+    state,
   );
   return chosen.flatMap(({ alias, seconds, values }) => {
-    const found = alias === undefined ? values : (othersNames(names, alias.name, region, now) ?? []);
+    const found = alias === undefined ? values : (resolveExternalName(names, alias.name, region, state) ?? []);
     return found.map((value) => ({ name, type, seconds, value }));
   });
 }
@@ -75,7 +75,7 @@ export function answer(
 /**
  * Returns the records of the most specific private zone that covers the name in this VPC, or else the public records.
  */
-function recordsSeen(names: DeclaredNames, name: string, region: string | undefined): readonly NameRecord[] {
+function visibleRecords(names: DnsConfig, name: string, region: string | undefined): readonly DnsRecord[] {
   const [zone] = names.privateZones
     .filter((one) => region !== undefined && one.regions.includes(region))
     .filter((one) => name === one.name || name.endsWith(`.${one.name}`))
@@ -88,34 +88,34 @@ function recordsSeen(names: DeclaredNames, name: string, region: string | undefi
 /**
  * Applies latency routing by picking the nearest healthy region. If none is healthy, Route 53 treats all as healthy.
  */
-function choose(
-  names: DeclaredNames,
-  records: readonly NameRecord[],
+function applyLatencyRouting(
+  names: DnsConfig,
+  records: readonly DnsRecord[],
   nearest: string,
-  now: Circumstances,
-): readonly NameRecord[] {
+  state: RoutingState,
+): readonly DnsRecord[] {
   if (records.every(({ region }) => region === undefined)) return records;
-  const isWell = ({ checkId, alias }: NameRecord) => {
+  const isWell = ({ checkId, alias }: DnsRecord) => {
     const balancer = names.balancers.find(({ dnsName }) => dnsName.toLowerCase() === alias?.name);
-    const hasTargets = !alias?.needsTargets || balancer === undefined || now.hasHealthyTargets(balancer);
-    return hasTargets && (checkId === undefined || now.isWell(checkId));
+    const hasTargets = !alias?.needsTargets || balancer === undefined || state.hasHealthyTargets(balancer);
+    return hasTargets && (checkId === undefined || state.isHealthy(checkId));
   };
-  const well = records.filter(isWell);
-  const candidates = well.length > 0 ? well : records;
+  const healthy = records.filter(isWell);
+  const candidates = healthy.length > 0 ? healthy : records;
   const first = candidates.find(({ region }) => region === nearest) ?? candidates[0];
   return first === undefined ? [] : [first];
 }
 
 /** Resolves names outside our zones: the public CA, AWS APIs, load balancers, OpenSearch domains and instances. */
-function othersNames(
-  names: DeclaredNames,
+function resolveExternalName(
+  names: DnsConfig,
   name: string,
   region: string | undefined,
-  now: Circumstances,
+  state: RoutingState,
 ): readonly string[] | undefined {
-  if (PUBLIC_AUTHORITY_NAMES.includes(name)) return [INTERNET.authority];
+  if (ACME_HOST_NAMES.includes(name)) return [INTERNET.authority];
   const balancer = names.balancers.find(({ dnsName }) => dnsName.toLowerCase() === name);
-  if (balancer !== undefined) return balancerAddresses(names, balancer, now);
+  if (balancer !== undefined) return balancerAddresses(names, balancer, state);
   const domain = names.domains.find((one) => one.name === name);
   if (domain !== undefined) return [domain.address];
   const endpoint = names.endpoints.find((one) => one.region === region && one.name === name);
@@ -127,12 +127,12 @@ function othersNames(
 }
 
 /** AWS removes a failed zone's address from a load balancer's DNS name, unless no address would remain. */
-function balancerAddresses(names: DeclaredNames, { links, region }: Balancer, now: Circumstances): readonly string[] {
+function balancerAddresses(names: DnsConfig, { links, region }: LoadBalancer, state: RoutingState): readonly string[] {
   const zones = names.networks.find((one) => one.region === region)?.zones ?? [];
-  const isThere = (address: string) =>
-    !zones.some(({ range, zone }) => now.lostPlaces.has(zone) && covers(range, address));
-  const there = links.filter(({ address }) => isThere(address));
-  return (there.length > 0 ? there : links).map(({ address, isPublic }) =>
+  const isAvailable = (address: string) =>
+    !zones.some(({ range, zone }) => state.lostPlaces.has(zone) && covers(range, address));
+  const available = links.filter(({ address }) => isAvailable(address));
+  return (available.length > 0 ? available : links).map(({ address, isPublic }) =>
     isPublic ? publicAddressOf(address) : address,
   );
 }

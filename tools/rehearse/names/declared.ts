@@ -1,14 +1,14 @@
 /** Reads DNS records, private hosted zones and AWS-assigned host names from the deployed templates. */
 
-import { items, members, type Properties } from '../../../operator/assembly.ts';
+import { asArray, asObject, type Properties } from '../../../operator/assembly.ts';
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
-import { type Balancer, readBalancers } from '../balancers/declared.ts';
+import { type LoadBalancer, readLoadBalancers } from '../balancers/declared.ts';
 import { endpointAddresses } from '../network/aws-addresses.ts';
 import { readRegionNetworks } from '../network/declared.ts';
 import { searchLink } from '../search/declared.ts';
 
 /** Names are lowercase and have no trailing dot. */
-export interface NameRecord {
+export interface DnsRecord {
   readonly zoneId: string;
   readonly name: string;
   readonly type: string;
@@ -28,11 +28,11 @@ export interface PrivateZone {
   readonly regions: readonly string[];
 }
 
-export interface DeclaredNames {
+export interface DnsConfig {
   readonly networks: readonly { readonly region: string; readonly range: string; readonly zones: Zones }[];
   readonly privateZones: readonly PrivateZone[];
-  readonly records: readonly NameRecord[];
-  readonly balancers: readonly Balancer[];
+  readonly records: readonly DnsRecord[];
+  readonly balancers: readonly LoadBalancer[];
   /** Interface VPC endpoints. */
   readonly endpoints: readonly {
     readonly region: string;
@@ -49,45 +49,45 @@ type Zones = readonly { readonly range: string; readonly zone: string }[];
 /** The TTL that Route 53 uses for alias records. */
 const ALIAS_SECONDS = 60;
 
-export function readNames(registry: ResourceRegistry): DeclaredNames {
+export function readDnsConfig(registry: ResourceRegistry): DnsConfig {
   const networks = readRegionNetworks(registry);
   return {
     networks: networks.map(({ region, range, subnets }) => ({ region, range, zones: subnets })),
     privateZones: registry.ofType('AWS::Route53::HostedZone').flatMap(({ physicalId, declared }) => {
-      const regions = items(declared['VPCs']).map((one) => String(members(one)['VPCRegion']));
-      return regions.length === 0 ? [] : [{ id: physicalId, name: plainName(declared['Name']), regions }];
+      const regions = asArray(declared['VPCs']).map((one) => String(asObject(one)['VPCRegion']));
+      return regions.length === 0 ? [] : [{ id: physicalId, name: normalizeDnsName(declared['Name']), regions }];
     }),
     records: registry.ofType('AWS::Route53::RecordSet').map(({ declared }) => readRecord(declared)),
-    balancers: readBalancers(registry),
+    balancers: readLoadBalancers(registry),
     endpoints: endpointAddresses(registry).map(({ region, serviceName, addresses }) => {
       const service = serviceName.split('.').at(-1);
       return { region, name: `${service}.${region}.amazonaws.com`, addresses };
     }),
     domains: registry.ofType('AWS::OpenSearchService::Domain').map((domain) => ({
-      name: plainName(domain.attributes['DomainEndpoint']),
+      name: normalizeDnsName(domain.attributes['DomainEndpoint']),
       address: searchLink(registry, domain).address,
     })),
   };
 }
 
-export function plainName(name: unknown): string {
+export function normalizeDnsName(name: unknown): string {
   return String(name).toLowerCase().replace(/\.$/, '');
 }
 
-function readRecord(declared: Properties): NameRecord {
+function readRecord(declared: Properties): DnsRecord {
   const { AliasTarget: alias, Region: region, HealthCheckId: checkId } = declared;
-  const { DNSName: target, EvaluateTargetHealth: evaluates } = members(alias);
+  const { DNSName: target, EvaluateTargetHealth: evaluates } = asObject(alias);
   return {
     zoneId: String(declared['HostedZoneId']),
-    name: plainName(declared['Name']),
+    name: normalizeDnsName(declared['Name']),
     type: String(declared['Type']),
     seconds: Number(declared['TTL'] ?? ALIAS_SECONDS),
-    values: items(declared['ResourceRecords']).map(String),
+    values: asArray(declared['ResourceRecords']).map(String),
     alias:
       alias === undefined
         ? undefined
         : // The AWS console and some tools add a `dualstack.` prefix, which resolves to the same load balancer.
-          { name: plainName(target).replace(/^dualstack\./, ''), needsTargets: evaluates === true },
+          { name: normalizeDnsName(target).replace(/^dualstack\./, ''), needsTargets: evaluates === true },
     region: typeof region === 'string' ? region : undefined,
     checkId: typeof checkId === 'string' ? checkId : undefined,
   };

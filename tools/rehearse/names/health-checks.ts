@@ -2,12 +2,12 @@
 
 import { request as requestPlain } from 'node:http';
 import { request as requestSecure } from 'node:https';
-import { items, members, type Properties } from '../../../operator/assembly.ts';
+import { asArray, asObject, type Properties } from '../../../operator/assembly.ts';
 import type { Moto } from '../../moto/moto.ts';
-import { CHECKS_QUICKER } from '../balancers/configuration.ts';
+import { HEALTH_CHECK_SPEEDUP } from '../balancers/configuration.ts';
 
 /** Route 53 allows four seconds to connect and two more for the response. */
-const ANSWER_MS_MAX = 6000;
+const RESPONSE_TIMEOUT_MS = 6000;
 /** Route 53 is global, but moto requires a region. */
 const REGION = 'us-east-1';
 /** How often the health check configuration is reloaded. */
@@ -15,7 +15,7 @@ const READ_EVERY_MS = 2000;
 
 export interface HealthChecks {
   /** A new or unknown check is healthy until it reaches its failure threshold. */
-  isWell(id: string): boolean;
+  isHealthy(id: string): boolean;
   /** Reloads the health checks from moto. */
   refresh(): Promise<void>;
   close(): void;
@@ -38,7 +38,7 @@ export async function startHealthChecks(moto: Moto, resolve: Resolve): Promise<H
   const checks = new Map<string, Check>();
   const read = async () => {
     const call = { service: 'route53', region: REGION, operation: 'ListHealthChecks', parameters: {} };
-    const all = items(members((await moto.call(call)) as never)['HealthChecks']).map(members);
+    const all = asArray(asObject((await moto.call(call)) as never)['HealthChecks']).map(asObject);
     const ids = new Set(all.map(({ Id: id }) => String(id)));
     for (const id of checks.keys()) if (!ids.has(id)) checks.delete(id);
     for (const { Id: id, HealthCheckConfig: config } of all) {
@@ -49,20 +49,20 @@ export async function startHealthChecks(moto: Moto, resolve: Resolve): Promise<H
         isProbing: false,
         config: {},
       };
-      known.config = members(config);
+      known.config = asObject(config);
       checks.set(String(id), known);
     }
   };
-  const ask = async (check: Check) => {
+  const runCheck = async (check: Check) => {
     const { RequestInterval: seconds = 30, FailureThreshold: threshold = 3 } = check.config;
     check.isProbing = true;
     // Shorten the interval to speed up failover tests. The response timeout stays the same as in Route 53.
-    check.nextAt = Date.now() + (Number(seconds) * 1000) / CHECKS_QUICKER;
-    const answered = await answers(check.config, resolve);
+    check.nextAt = Date.now() + (Number(seconds) * 1000) / HEALTH_CHECK_SPEEDUP;
+    const passed = await probe(check.config, resolve);
     check.isProbing = false;
-    check.contraryProbes = answered === check.isPassing ? 0 : check.contraryProbes + 1;
+    check.contraryProbes = passed === check.isPassing ? 0 : check.contraryProbes + 1;
     if (check.contraryProbes < Number(threshold)) return;
-    check.isPassing = answered;
+    check.isPassing = passed;
     check.contraryProbes = 0;
   };
 
@@ -73,10 +73,10 @@ export async function startHealthChecks(moto: Moto, resolve: Resolve): Promise<H
       readAt = Date.now();
       read().catch((error) => console.error(`Route 53 health checks: ${error}`));
     }
-    for (const check of checks.values()) if (!check.isProbing && check.nextAt <= Date.now()) void ask(check);
+    for (const check of checks.values()) if (!check.isProbing && check.nextAt <= Date.now()) void runCheck(check);
   }, 100);
   return {
-    isWell: (id) => {
+    isHealthy: (id) => {
       const check = checks.get(id);
       if (check === undefined) return true;
       // A disabled check counts as passing, and `Inverted` still applies to it.
@@ -89,7 +89,7 @@ export async function startHealthChecks(moto: Moto, resolve: Resolve): Promise<H
 }
 
 /** Sends one probe. Like Route 53, it does not validate certificates and treats a redirect as success. */
-async function answers(config: Properties, resolve: Resolve): Promise<boolean> {
+async function probe(config: Properties, resolve: Resolve): Promise<boolean> {
   const { Type: type, FullyQualifiedDomainName: name, IPAddress: literal, Port: port, ResourcePath: path } = config;
   if (type !== 'HTTPS' && type !== 'HTTP') throw new RangeError(`health check: got ${type}, allowed: HTTPS, HTTP`);
   const host = String(name ?? literal);
@@ -100,7 +100,7 @@ async function answers(config: Properties, resolve: Resolve): Promise<boolean> {
     port: Number(port ?? (type === 'HTTPS' ? 443 : 80)),
     path: String(path ?? '/'),
     headers: { host, 'user-agent': 'Amazon-Route53-Health-Check-Service', connection: 'close' },
-    signal: AbortSignal.timeout(ANSWER_MS_MAX),
+    signal: AbortSignal.timeout(RESPONSE_TIMEOUT_MS),
   };
   return new Promise((done) => {
     const request =

@@ -1,20 +1,20 @@
 /** Starts the rehearsal's DNS server, which emulates Route 53 for all VPCs and the internet, and its NTP server. */
 
-import { items, members } from '../../../operator/assembly.ts';
+import { asArray, asObject } from '../../../operator/assembly.ts';
 import type { Moto } from '../../moto/moto.ts';
 import { covers } from '../../topology/cidr.ts';
-import type { Balancer } from '../balancers/declared.ts';
-import { type Balancers, INTERNET, type World } from '../world.ts';
-import { type Answer, answer, type Circumstances } from './answer.ts';
-import { type DeclaredNames, type NameRecord, plainName, readNames } from './declared.ts';
+import type { LoadBalancer } from '../balancers/declared.ts';
+import { type EmulatedAccount, INTERNET, type LoadBalancers } from '../world.ts';
+import { type ResolvedRecord, type RoutingState, resolveQuery } from './answer.ts';
+import { type DnsConfig, type DnsRecord, normalizeDnsName, readDnsConfig } from './declared.ts';
 import { startHealthChecks } from './health-checks.ts';
 import { startNameServer } from './server.ts';
-import { openTime } from './time.ts';
+import { startNtpServer } from './time.ts';
 
 const PORT = 53;
 const ZONE_SECONDS = 172_800;
 
-export interface Names {
+export interface Dns {
   /** Reloads records, zones and health checks after stacks have been created or deleted. */
   refresh(): Promise<void>;
   /** Sets the region with the lowest latency for internet clients. */
@@ -25,31 +25,31 @@ export interface Names {
   close(): Promise<void>;
 }
 
-export async function openNames(
-  { moto, registry }: Pick<World, 'moto' | 'registry'>,
-  { balancers }: { readonly balancers: Pick<Balancers, 'health'> },
-): Promise<Names> {
+export async function startDns(
+  { moto, registry }: Pick<EmulatedAccount, 'moto' | 'registry'>,
+  { balancers }: { readonly balancers: Pick<LoadBalancers, 'health'> },
+): Promise<Dns> {
   const delegations = await readDelegations(moto);
   let names = readAll();
   let nearest: string | undefined;
   const lostPlaces = new Set<string>();
-  const now: Circumstances = {
+  const routingState: RoutingState = {
     get nearestRegion() {
       return nearest ?? names.networks[0]?.region ?? '';
     },
-    isWell: (id) => checks.isWell(id),
+    isHealthy: (id) => checks.isHealthy(id),
     hasHealthyTargets: (balancer) => hasHealthyTargets(balancer, balancers),
     lostPlaces,
   };
-  const inInternet = (name: string) =>
-    answer(names, { name, type: 'A' }, undefined, now)?.find(({ type }) => type === 'A')?.value;
-  const checks = await startHealthChecks(moto, inInternet);
-  const server = await startNameServer(INTERNET.names, PORT, (question, asker) => {
-    const region = names.networks.find(({ range }) => covers(range, asker))?.region;
-    const found = answer(names, question, region, now);
+  const resolvePublic = (name: string) =>
+    resolveQuery(names, { name, type: 'A' }, undefined, routingState)?.find(({ type }) => type === 'A')?.value;
+  const checks = await startHealthChecks(moto, resolvePublic);
+  const server = await startNameServer(INTERNET.names, PORT, (question, clientAddress) => {
+    const region = names.networks.find(({ range }) => covers(range, clientAddress))?.region;
+    const found = resolveQuery(names, question, region, routingState);
     return found && shuffled(found);
   });
-  const time = await openTime();
+  const time = await startNtpServer();
   return {
     refresh: async () => {
       names = readAll();
@@ -69,35 +69,35 @@ export async function openNames(
     },
   };
 
-  function readAll(): DeclaredNames {
-    const declared = readNames(registry);
+  function readAll(): DnsConfig {
+    const declared = readDnsConfig(registry);
     return { ...declared, records: [...declared.records, ...delegations] };
   }
 }
 
 /** Returns the NS records of the public zones, which exist before the first deployment. */
-async function readDelegations(moto: Moto): Promise<readonly NameRecord[]> {
+async function readDelegations(moto: Moto): Promise<readonly DnsRecord[]> {
   const listed = await moto.call({
     service: 'route53',
     region: 'us-east-1',
     operation: 'ListHostedZones',
     parameters: {},
   });
-  const zones = items(members(listed as never)['HostedZones']).map(members);
-  const open = zones.filter(({ Config: config }) => members(config)['PrivateZone'] !== true);
-  return Promise.all(open.map(({ Id: id }) => delegationOf(moto, String(id).replace('/hostedzone/', ''))));
+  const zones = asArray(asObject(listed as never)['HostedZones']).map(asObject);
+  const publicZones = zones.filter(({ Config: config }) => asObject(config)['PrivateZone'] !== true);
+  return Promise.all(publicZones.map(({ Id: id }) => delegationOf(moto, String(id).replace('/hostedzone/', ''))));
 }
 
 /** Returns the NS record that delegates a public zone. */
-async function delegationOf(moto: Moto, Id: string): Promise<NameRecord> {
+async function delegationOf(moto: Moto, Id: string): Promise<DnsRecord> {
   const call = { service: 'route53', region: 'us-east-1', operation: 'GetHostedZone', parameters: { Id } };
-  const { HostedZone: zone, DelegationSet: delegation } = members((await moto.call(call)) as never);
+  const { HostedZone: zone, DelegationSet: delegation } = asObject((await moto.call(call)) as never);
   return {
     zoneId: Id,
-    name: plainName(members(zone)['Name']),
+    name: normalizeDnsName(asObject(zone)['Name']),
     type: 'NS',
     seconds: ZONE_SECONDS,
-    values: items(members(delegation)['NameServers']).map(String),
+    values: asArray(asObject(delegation)['NameServers']).map(String),
     alias: undefined,
     region: undefined,
     checkId: undefined,
@@ -105,7 +105,7 @@ async function delegationOf(moto: Moto, Id: string): Promise<NameRecord> {
 }
 
 /** For an alias record, a load balancer is healthy if every non-empty target group has a healthy target. */
-function hasHealthyTargets({ groups }: Balancer, balancers: Pick<Balancers, 'health'>): boolean {
+function hasHealthyTargets({ groups }: LoadBalancer, balancers: Pick<LoadBalancers, 'health'>): boolean {
   const byGroup = Map.groupBy(balancers.health(), ({ targetGroupArn }) => targetGroupArn);
   const targets = groups.flatMap(({ arn }) => {
     const own = byGroup.get(arn);
@@ -115,8 +115,8 @@ function hasHealthyTargets({ groups }: Balancer, balancers: Pick<Balancers, 'hea
 }
 
 /** Shuffles the addresses as AWS does, because clients use the first one. */
-function shuffled(answers: readonly Answer[]): readonly Answer[] {
-  const links = answers.filter(({ type }) => type === 'CNAME');
+function shuffled(answers: readonly ResolvedRecord[]): readonly ResolvedRecord[] {
+  const cnames = answers.filter(({ type }) => type === 'CNAME');
   const others = answers.filter(({ type }) => type !== 'CNAME').map((one) => ({ one, place: Math.random() }));
-  return [...links, ...others.sort((one, other) => one.place - other.place).map(({ one }) => one)];
+  return [...cnames, ...others.sort((one, other) => one.place - other.place).map(({ one }) => one)];
 }

@@ -4,37 +4,37 @@ import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { type Socket as Connection, createServer, type Server } from 'node:net';
 import packet, { type DecodedPacket, type Answer as DnsAnswer, type Packet } from 'dns-packet';
-import type { Answer, Question } from './answer.ts';
+import type { DnsQuery, ResolvedRecord } from './answer.ts';
 
 /** The advertised EDNS payload size. Our responses are far smaller. */
 const UDP_BYTES_MAX = 4096;
 /** The response code for a name that does not exist. */
-const NO_SUCH_NAME = 3;
-const IDLE_MS_MAX = 10_000;
+const NXDOMAIN = 3;
+const IDLE_TIMEOUT_MS = 10_000;
 
 /** @returns undefined if the name does not exist. */
-export type Find = (question: Question, askerAddress: string) => readonly Answer[] | undefined;
+export type Lookup = (question: DnsQuery, clientAddress: string) => readonly ResolvedRecord[] | undefined;
 
 export interface NameServer {
   close(): Promise<void>;
 }
 
-export async function startNameServer(address: string, port: number, find: Find): Promise<NameServer> {
-  const byPackets = createSocket('udp4');
-  byPackets.on('message', (message, asker) => {
-    const reply = replyTo(message, asker.address, find);
-    if (reply !== undefined) byPackets.send(packet.encode(reply), asker.port, asker.address);
+export async function startNameServer(address: string, port: number, find: Lookup): Promise<NameServer> {
+  const udp = createSocket('udp4');
+  udp.on('message', (message, client) => {
+    const reply = replyTo(message, client.address, find);
+    if (reply !== undefined) udp.send(packet.encode(reply), client.port, client.address);
   });
-  const byConnections = createServer((connection) => serve(connection, find));
-  byPackets.bind(port, address);
-  byConnections.listen(port, address);
-  await Promise.all([once(byPackets, 'listening'), once(byConnections, 'listening')]);
-  return { close: () => close(byPackets, byConnections) };
+  const tcp = createServer((connection) => serve(connection, find));
+  udp.bind(port, address);
+  tcp.listen(port, address);
+  await Promise.all([once(udp, 'listening'), once(tcp, 'listening')]);
+  return { close: () => close(udp, tcp) };
 }
 
-function serve(connection: Connection, find: Find): void {
+function serve(connection: Connection, find: Lookup): void {
   let received = Buffer.alloc(0);
-  connection.setTimeout(IDLE_MS_MAX, () => connection.destroy());
+  connection.setTimeout(IDLE_TIMEOUT_MS, () => connection.destroy());
   connection.on('error', () => connection.destroy());
   connection.on('data', (chunk) => {
     received = Buffer.concat([received, chunk]);
@@ -50,25 +50,25 @@ function serve(connection: Connection, find: Find): void {
 }
 
 /** @returns undefined if the message is not a valid query. */
-function replyTo(message: Buffer, askerAddress: string, find: Find): Packet | undefined {
-  const asked = decoded(message);
-  const question = asked?.questions?.[0];
-  if (asked === undefined || question === undefined || asked.type !== 'query') return undefined;
+function replyTo(message: Buffer, clientAddress: string, find: Lookup): Packet | undefined {
+  const query = decoded(message);
+  const question = query?.questions?.[0];
+  if (query === undefined || question === undefined || query.type !== 'query') return undefined;
   const { name, type } = question;
-  const answers = find({ name: name.toLowerCase(), type }, askerAddress);
-  const extended = asked.additionals?.some((one) => one.type === 'OPT');
+  const responses = find({ name: name.toLowerCase(), type }, clientAddress);
+  const usesEdns = query.additionals?.some((one) => one.type === 'OPT');
   return {
     type: 'response',
-    id: asked.id ?? 0,
+    id: query.id ?? 0,
     flags:
       packet.AUTHORITATIVE_ANSWER |
       packet.RECURSION_AVAILABLE |
-      (asked.flag_rd ? packet.RECURSION_DESIRED : 0) |
-      (answers === undefined ? NO_SUCH_NAME : 0),
+      (query.flag_rd ? packet.RECURSION_DESIRED : 0) |
+      (responses === undefined ? NXDOMAIN : 0),
     questions: [question],
     // Preserve the letter case of the queried name.
-    answers: (answers ?? []).map((one) => recordOf(one.name === name.toLowerCase() ? { ...one, name } : one)),
-    additionals: extended
+    answers: (responses ?? []).map((one) => recordOf(one.name === name.toLowerCase() ? { ...one, name } : one)),
+    additionals: usesEdns
       ? [
           {
             type: 'OPT',
@@ -93,7 +93,7 @@ function decoded(message: Buffer): DecodedPacket | undefined {
   }
 }
 
-function recordOf({ name, type, seconds: ttl, value }: Answer): DnsAnswer {
+function recordOf({ name, type, seconds: ttl, value }: ResolvedRecord): DnsAnswer {
   const head = { name, ttl, class: 'IN' as const };
   switch (type) {
     case 'MX': {
@@ -113,9 +113,9 @@ function recordOf({ name, type, seconds: ttl, value }: Answer): DnsAnswer {
   }
 }
 
-async function close(byPackets: Socket, byConnections: Server): Promise<void> {
-  const closed = [once(byPackets, 'close'), once(byConnections, 'close')];
-  byPackets.close();
-  byConnections.close();
+async function close(udp: Socket, tcp: Server): Promise<void> {
+  const closed = [once(udp, 'close'), once(tcp, 'close')];
+  udp.close();
+  tcp.close();
   await Promise.all(closed);
 }

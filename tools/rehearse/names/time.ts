@@ -15,11 +15,11 @@ const STRATUM = 3;
 /** The clock precision in log2 seconds, which is about 1 ms. */
 const PRECISION = -10;
 
-export async function openTime(): Promise<{ close(): Promise<void> }> {
+export async function startNtpServer(): Promise<{ close(): Promise<void> }> {
   const socket = createSocket('udp4');
-  socket.on('message', (message, asker) => {
-    const reply = timeReply(message, Date.now());
-    if (reply !== undefined) socket.send(reply, asker.port, asker.address);
+  socket.on('message', (message, client) => {
+    const reply = ntpReply(message, Date.now());
+    if (reply !== undefined) socket.send(reply, client.port, client.address);
   });
   socket.bind(PORT, INTERNET.time);
   await once(socket, 'listening');
@@ -32,7 +32,7 @@ export async function openTime(): Promise<{ close(): Promise<void> }> {
 }
 
 /** @returns undefined if the message is not an NTP client request. */
-export function timeReply(message: Buffer, milliseconds: number): Buffer | undefined {
+export function ntpReply(message: Buffer, milliseconds: number): Buffer | undefined {
   const first = message[0] ?? 0;
   if (message.length < BYTES || (first & 7) !== MODES.client) return undefined;
   const reply = Buffer.alloc(BYTES);
@@ -44,13 +44,13 @@ export function timeReply(message: Buffer, milliseconds: number): Buffer | undef
   // The reference ID is an IPv4 address.
   reply.set(INTERNET.time.split('.').map(Number), 12);
   // Write the reference, receive and transmit timestamps. The origin timestamp echoes the client's transmit timestamp.
-  for (const place of [16, 32, 40]) writeTime(reply, place, milliseconds);
+  for (const offset of [16, 32, 40]) writeTime(reply, offset, milliseconds);
   message.copy(reply, 24, 40, BYTES);
   return reply;
 }
 
-function writeTime(message: Buffer, place: number, milliseconds: number): void {
+function writeTime(message: Buffer, offset: number, milliseconds: number): void {
   const seconds = Math.floor(milliseconds / 1000);
-  message.writeUInt32BE((seconds + SECONDS_BEFORE_1970) % 2 ** 32, place);
-  message.writeUInt32BE(Math.floor(((milliseconds % 1000) / 1000) * 2 ** 32), place + 4);
+  message.writeUInt32BE((seconds + SECONDS_BEFORE_1970) % 2 ** 32, offset);
+  message.writeUInt32BE(Math.floor(((milliseconds % 1000) / 1000) * 2 ** 32), offset + 4);
 }

@@ -1,6 +1,6 @@
 /** Assigns private addresses to interface endpoints and NAT gateways. */
 
-import { items, members } from '../../../operator/assembly.ts';
+import { asArray, asObject } from '../../../operator/assembly.ts';
 import { covers, prefixLength } from '../../topology/cidr.ts';
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
 
@@ -18,7 +18,7 @@ export function endpointAddresses(registry: ResourceRegistry): readonly Endpoint
   return interfaceEndpoints(registry).map(({ physicalId, stack, declared }) => ({
     region: stack.region,
     serviceName: String(declared['ServiceName']),
-    addresses: items(declared['SubnetIds']).map((id) => addressIn(taken, physicalId, String(id))),
+    addresses: asArray(declared['SubnetIds']).map((id) => addressIn(taken, physicalId, String(id))),
   }));
 }
 
@@ -28,13 +28,13 @@ export function endpointAddresses(registry: ResourceRegistry): readonly Endpoint
  * @throws RangeError if a subnet is full.
  */
 export function awsAddresses(registry: ResourceRegistry): ReadonlyMap<string, string> {
-  const places = [
+  const placements = [
     ...registry.ofType('AWS::EC2::NatGateway').map(({ physicalId, declared }) => [physicalId, declared['SubnetId']]),
     ...interfaceEndpoints(registry).flatMap(({ physicalId, declared }) =>
-      items(declared['SubnetIds']).map((subnetId) => [physicalId, subnetId]),
+      asArray(declared['SubnetIds']).map((subnetId) => [physicalId, subnetId]),
     ),
   ].map(([id, subnetId]) => [String(id), String(subnetId)] as const);
-  const bySubnet = Map.groupBy(places, ([, subnetId]) => subnetId);
+  const bySubnet = Map.groupBy(placements, ([, subnetId]) => subnetId);
   const ranges = new Map(
     registry
       .ofType('AWS::EC2::Subnet')
@@ -42,7 +42,7 @@ export function awsAddresses(registry: ResourceRegistry): ReadonlyMap<string, st
   );
   return new Map(
     [...bySubnet].flatMap(([subnetId, within]) => {
-      const free = lastAddresses(ranges.get(subnetId) ?? '', promisedAddresses(registry, subnetId));
+      const free = lastAddresses(ranges.get(subnetId) ?? '', reservedAddresses(registry, subnetId));
       return within.map(([id]) => {
         const address = free.next().value;
         if (address === undefined) throw new RangeError(`${subnetId} has no address left for ${id}`);
@@ -60,9 +60,9 @@ export function addressIn(addresses: ReadonlyMap<string, string>, id: string, su
 }
 
 /** Returns the address at an offset in a CIDR block. Offset 2 of 10.40.8.0/24 is 10.40.8.2. */
-export function addressAt(range: string, place: number): string {
+export function addressAt(range: string, offset: number): string {
   const [first = ''] = range.split('/');
-  const number = first.split('.').reduce((sum, octet) => sum * 256 + Number(octet), 0) + place;
+  const number = first.split('.').reduce((sum, octet) => sum * 256 + Number(octet), 0) + offset;
   return [24, 16, 8, 0].map((bits) => Math.floor(number / 2 ** bits) % 256).join('.');
 }
 
@@ -75,10 +75,10 @@ function keyOf(id: string, subnetId: string): string {
 }
 
 /** Returns a subnet's CIDR reservations and the fixed addresses of its interfaces and load balancers. */
-function promisedAddresses(registry: ResourceRegistry, subnetId: string): readonly string[] {
+function reservedAddresses(registry: ResourceRegistry, subnetId: string): readonly string[] {
   const within = (type: string) => registry.ofType(type).map(({ declared }) => declared);
   const mappings = within('AWS::ElasticLoadBalancingV2::LoadBalancer').flatMap(({ SubnetMappings: all }) =>
-    items(all).map(members),
+    asArray(all).map(asObject),
   );
   return [...within('AWS::EC2::SubnetCidrReservation'), ...within('AWS::EC2::NetworkInterface'), ...mappings]
     .filter((one) => one['SubnetId'] === subnetId)
@@ -87,10 +87,10 @@ function promisedAddresses(registry: ResourceRegistry, subnetId: string): readon
 }
 
 /** Yields usable addresses in descending order. AWS reserves the first four addresses and the last one. */
-function* lastAddresses(range: string, promised: readonly string[]): Generator<string, undefined> {
-  for (let place = 2 ** (32 - prefixLength(range)) - 2; place >= 4; place -= 1) {
-    const address = addressAt(range, place);
-    if (!promised.some((one) => covers(one, address))) yield address;
+function* lastAddresses(range: string, reserved: readonly string[]): Generator<string, undefined> {
+  for (let offset = 2 ** (32 - prefixLength(range)) - 2; offset >= 4; offset -= 1) {
+    const address = addressAt(range, offset);
+    if (!reserved.some((one) => covers(one, address))) yield address;
   }
   return undefined;
 }

@@ -1,6 +1,6 @@
 /** Reads each region's VPC from the deployed resources, with its subnets, routes and security groups. */
 
-import { items, members, type Properties, type TemplateValue } from '../../../operator/assembly.ts';
+import { asArray, asObject, type Properties, type TemplateValue } from '../../../operator/assembly.ts';
 import type { CreatedResource, ResourceRegistry } from '../../trial/resource-registry.ts';
 
 export type RouteTarget =
@@ -62,9 +62,9 @@ export interface Peering {
 }
 
 /** A security group without egress rules allows all outbound traffic. */
-const EVERYTHING: Properties = { IpProtocol: '-1', CidrIp: '0.0.0.0/0' };
+const ALLOW_ALL: Properties = { IpProtocol: '-1', CidrIp: '0.0.0.0/0' };
 /** The placeholder destination that the CDK uses to disallow all outbound traffic. */
-const NOBODY = '255.255.255.255/32';
+const NO_TRAFFIC_CIDR = '255.255.255.255/32';
 
 /** @throws RangeError if a region has several VPCs or a route has an unsupported target. */
 export function readRegionNetworks(registry: ResourceRegistry): readonly RegionNetwork[] {
@@ -93,7 +93,7 @@ function readRegionNetwork(registry: ResourceRegistry, vpc: CreatedResource): Re
     ]),
   );
   const routes = Map.groupBy(inRegion('AWS::EC2::Route'), ({ declared }) => String(declared['RouteTableId']));
-  const tablesToS3 = new Set(endpoints.flatMap(({ declared }) => items(declared['RouteTableIds'])));
+  const tablesToS3 = new Set(endpoints.flatMap(({ declared }) => asArray(declared['RouteTableIds'])));
   return {
     region,
     vpcId: vpc.physicalId,
@@ -111,18 +111,18 @@ function readRegionNetwork(registry: ResourceRegistry, vpc: CreatedResource): Re
     }),
     groupIds: groups.map(({ physicalId }) => physicalId),
     rules: [
-      ...groups.flatMap(rulesWithin),
+      ...groups.flatMap(inlineRules),
       ...inRegion('AWS::EC2::SecurityGroupIngress').map(({ declared }) => readRule('in', declared)),
       ...inRegion('AWS::EC2::SecurityGroupEgress').map(({ declared }) => readRule('out', declared)),
-    ].filter(({ peer }) => !('range' in peer && peer.range === NOBODY)),
+    ].filter(({ peer }) => !('range' in peer && peer.range === NO_TRAFFIC_CIDR)),
     elasticAddresses: inRegion('AWS::EC2::EIP').map(({ physicalId }) => physicalId),
     endpoints: endpoints
       .filter(({ declared }) => declared['VpcEndpointType'] === 'Interface')
       .map(({ physicalId: id, declared }) => ({
         id,
         serviceName: String(declared['ServiceName']),
-        subnetIds: items(declared['SubnetIds']).map(String),
-        groupIds: items(declared['SecurityGroupIds']).map(String),
+        subnetIds: asArray(declared['SubnetIds']).map(String),
+        groupIds: asArray(declared['SecurityGroupIds']).map(String),
       })),
   };
 }
@@ -143,10 +143,10 @@ function readRoute({ stack, physicalId, declared }: CreatedResource, registry: R
 }
 
 /** Returns a security group's inline rules. */
-function rulesWithin({ physicalId: groupId, declared }: CreatedResource): readonly Rule[] {
-  const { SecurityGroupIngress: ingress, SecurityGroupEgress: egress = [EVERYTHING] } = declared;
-  const read = (way: Rule['way']) => (rule: TemplateValue) => readRule(way, { ...members(rule), GroupId: groupId });
-  return [...items(ingress).map(read('in')), ...items(egress).map(read('out'))];
+function inlineRules({ physicalId: groupId, declared }: CreatedResource): readonly Rule[] {
+  const { SecurityGroupIngress: ingress, SecurityGroupEgress: egress = [ALLOW_ALL] } = declared;
+  const read = (way: Rule['way']) => (rule: TemplateValue) => readRule(way, { ...asObject(rule), GroupId: groupId });
+  return [...asArray(ingress).map(read('in')), ...asArray(egress).map(read('out'))];
 }
 
 function readRule(way: Rule['way'], declared: Properties): Rule {
@@ -166,5 +166,5 @@ function peerOf(side: 'Source' | 'Destination', declared: Properties): Peer {
   if (groupId !== undefined) return { groupId: String(groupId) };
   if (prefixListId !== undefined) return { prefixListId: String(prefixListId) };
   // IPv6 is not emulated, so an IPv6 rule matches nothing.
-  return { range: String(range ?? NOBODY) };
+  return { range: String(range ?? NO_TRAFFIC_CIDR) };
 }

@@ -4,12 +4,12 @@ import { spawn } from 'node:child_process';
 import { json } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import * as z from 'zod';
-import { carries, INTERNET as EVERYBODY, endName, type Flow } from '../../topology/flows.ts';
+import { allowsPort, INTERNET as EVERYBODY, endName, type Flow } from '../../topology/flows.ts';
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
 import { INTERNET, type Link, publicAddressOf } from '../world.ts';
 import { addressIn, awsAddresses } from './aws-addresses.ts';
 import { readRegionNetworks } from './declared.ts';
-import { ROOM } from './namespaces.ts';
+import { SANDBOX_NAMESPACE } from './namespaces.ts';
 
 const PROGRAM = fileURLToPath(new URL('connect.py', import.meta.url));
 /** Allows for a lost SYN, which is retransmitted after one second. */
@@ -40,7 +40,7 @@ export interface Attempt {
 }
 
 /** An address that can be the source or destination of a connection. */
-interface End {
+interface Endpoint {
   readonly host: string;
   /** Its identifiers in flows: security group IDs, or the name of a peer that is not a group. */
   readonly names: readonly string[];
@@ -82,30 +82,30 @@ function planAttempts(
   flows: readonly Flow[],
   hosts: readonly Host[],
 ): readonly Omit<Attempt, 'outcome'>[] {
-  const ends = [...hosts.flatMap(endsOfHost), ...endsOfAws(registry)];
+  const peers = [...hosts.flatMap(hostEndpoints), ...awsEndpoints(registry)];
   const named = flows.map((flow) => ({ flow, from: nameOf(registry, flow.from), to: nameOf(registry, flow.to) }));
-  const words = new Map(
+  const labels = new Map(
     named.flatMap(({ flow: { from, to }, ...names }) => [
       [names.from, endName(from)],
       [names.to, endName(to)],
     ]),
   );
-  const say = ({ names }: End) => names.map((name) => words.get(name) ?? name).join(', ');
-  const isMeantTo = (from: readonly string[], to: readonly string[], port: number) =>
-    named.some((one) => from.includes(one.from) && to.includes(one.to) && carries(one.flow, port));
+  const label = ({ names }: Endpoint) => names.map((name) => labels.get(name) ?? name).join(', ');
+  const isAllowed = (from: readonly string[], to: readonly string[], port: number) =>
+    named.some((one) => from.includes(one.from) && to.includes(one.to) && allowsPort(one.flow, port));
   const ports = [...new Set(flows.flatMap(({ fromPort, toPort }) => [fromPort, toPort])), ...FORBIDDEN_PORTS];
-  return ends.flatMap((from) =>
-    ends.flatMap((to) =>
+  return peers.flatMap((from) =>
+    peers.flatMap((to) =>
       ports.flatMap((port) => {
         // VPC endpoints never initiate connections.
         if (from.source === undefined || from.host === to.host) return [];
-        const isDirect = isMeantTo(from.names, to.names, port);
+        const isDirect = isAllowed(from.names, to.names, port);
         // A host with internet egress can reach an internet-facing host at its public address.
         const isByInternet =
-          !isDirect && isMeantTo(from.names, [EVERYBODY], port) && isMeantTo([EVERYBODY], to.names, port);
-        const address = from.host === ROOM || isByInternet ? publicAddressOf(to.address) : to.address;
+          !isDirect && isAllowed(from.names, [EVERYBODY], port) && isAllowed([EVERYBODY], to.names, port);
+        const address = from.host === SANDBOX_NAMESPACE || isByInternet ? publicAddressOf(to.address) : to.address;
         const isMeant = isDirect || isByInternet;
-        return { from: say(from), to: say(to), port, host: from.host, source: from.source, address, isMeant };
+        return { from: label(from), to: label(to), port, host: from.host, source: from.source, address, isMeant };
       }),
     ),
   );
@@ -113,14 +113,14 @@ function planAttempts(
 
 /** Returns the forbidden attempts that got through and the allowed attempts that were blocked. */
 export function wrongAttempts(attempts: readonly Attempt[]): readonly Attempt[] {
-  return attempts.filter(({ isMeant, outcome: said }) => isMeant === (said === 'silent'));
+  return attempts.filter(({ isMeant, outcome: result }) => isMeant === (result === 'silent'));
 }
 
-function endsOfHost({ name: host, links }: Host): readonly End[] {
+function hostEndpoints({ name: host, links }: Host): readonly Endpoint[] {
   return links.map(({ address, securityGroupIds: names }) => ({ host, names, source: address, address }));
 }
 
-function endsOfAws(registry: ResourceRegistry): readonly End[] {
+function awsEndpoints(registry: ResourceRegistry): readonly Endpoint[] {
   const addresses = awsAddresses(registry);
   const endpoints = readRegionNetworks(registry).flatMap((network) =>
     network.endpoints.flatMap(({ id, groupIds: names, subnetIds }) =>
@@ -134,8 +134,8 @@ function endsOfAws(registry: ResourceRegistry): readonly End[] {
   );
   return [
     ...endpoints,
-    { host: ROOM, names: [EVERYBODY], source: INTERNET.client, address: INTERNET.client },
-    { host: ROOM, names: [EVERYBODY, 'S3'], source: undefined, address: INTERNET.aws },
+    { host: SANDBOX_NAMESPACE, names: [EVERYBODY], source: INTERNET.client, address: INTERNET.client },
+    { host: SANDBOX_NAMESPACE, names: [EVERYBODY, 'S3'], source: undefined, address: INTERNET.aws },
   ];
 }
 

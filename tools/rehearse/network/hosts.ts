@@ -4,12 +4,12 @@ import { prefixLength } from '../../topology/cidr.ts';
 import type { Link } from '../world.ts';
 import { addressAt } from './aws-addresses.ts';
 import type { Subnet } from './declared.ts';
-import { ROOM, type Step } from './namespaces.ts';
+import { SANDBOX_NAMESPACE, type Step } from './namespaces.ts';
 import { LINKS_TABLE } from './routes.ts';
 import { memberLines } from './rules.ts';
 
 /** An attached network interface: a veth pair between a host and its region's router. */
-export interface PluggedLink extends Link {
+export interface AttachedLink extends Link {
   /** The host's network namespace. */
   readonly host: string;
   /** The device name in the host, such as ens5. */
@@ -38,7 +38,7 @@ export function routerName(region: string): string {
  * Attaches interfaces. The router gets static neighbor entries, so it needs no ARP lookups.
  * @param hosts the namespaces to create first.
  */
-export function plugSteps(hosts: readonly string[], links: readonly PluggedLink[]): readonly Step[] {
+export function attachSteps(hosts: readonly string[], links: readonly AttachedLink[]): readonly Step[] {
   const veths = links.map(
     ({ host, name, port, region, macAddress }) =>
       `link add ${port} netns ${routerName(region)} type veth peer name ${name} address ${macAddress} netns ${host}`,
@@ -54,11 +54,11 @@ export function plugSteps(hosts: readonly string[], links: readonly PluggedLink[
     ]),
     nft: own.flatMap((link) => memberLines('add', link)).join('\n'),
   }));
-  return [{ namespace: ROOM, ip: [...hosts.map((host) => `netns add ${host}`), ...veths] }, ...routers];
+  return [{ namespace: SANDBOX_NAMESPACE, ip: [...hosts.map((host) => `netns add ${host}`), ...veths] }, ...routers];
 }
 
 /** Detaches interfaces. Packets to their addresses are then dropped. */
-export function unplugSteps(links: readonly PluggedLink[]): readonly Step[] {
+export function detachSteps(links: readonly AttachedLink[]): readonly Step[] {
   return [...Map.groupBy(links, ({ region }) => region)].map(([region, own]) => ({
     namespace: routerName(region),
     ip: own.map(({ port }) => `link del ${port}`),
@@ -70,7 +70,7 @@ export function unplugSteps(links: readonly PluggedLink[]): readonly Step[] {
  * Assigns addresses to a new host's interfaces and brings them up.
  * @param routes additional `ip` commands to run afterwards.
  */
-export function setUpStep(host: string, links: readonly PluggedLink[], routes: readonly string[]): Step {
+export function setUpStep(host: string, links: readonly AttachedLink[], routes: readonly string[]): Step {
   return {
     namespace: host,
     // Allow asymmetric routing on hosts with several interfaces.
@@ -91,7 +91,7 @@ export function setUpStep(host: string, links: readonly PluggedLink[], routes: r
  * because one host represents all zonal nodes of a load balancer. Source-based rules send each packet through the
  * interface that owns its address, since the router would otherwise drop it.
  */
-export function hostRoutes(links: readonly PluggedLink[], isLost: (subnet: Subnet) => boolean): readonly string[] {
+export function hostRoutes(links: readonly AttachedLink[], isLost: (subnet: Subnet) => boolean): readonly string[] {
   const own = links.filter(({ isSetUp }) => isSetUp);
   return own.flatMap(({ name, address, subnet }, index) => {
     const route = `route default via ${addressAt(subnet.range, 1)} dev ${name}`;

@@ -7,7 +7,7 @@ import { spawn } from 'node:child_process';
 import { text } from 'node:stream/consumers';
 
 /** The network namespace of this process. */
-export const ROOM = '';
+export const SANDBOX_NAMESPACE = '';
 
 export interface Step {
   /** A namespace below /run/netns, or `ROOM`. */
@@ -22,7 +22,7 @@ export interface Step {
 
 const NAME = /^[A-Za-z0-9][\w.-]*$/;
 const END = 'END-OF-STEP';
-const MS_MAX = 30_000;
+const TIMEOUT_MS = 30_000;
 
 /**
  * Renders the steps as a shell script.
@@ -31,16 +31,17 @@ const MS_MAX = 30_000;
 export function scriptOf(steps: readonly Step[]): string {
   return steps
     .flatMap(({ namespace, ip = [], nft, settings = {} }) => {
-      if (namespace !== ROOM && !NAME.test(namespace)) throw new RangeError(`got "${namespace}" as a namespace`);
-      const enter = namespace === ROOM ? '' : `nsenter --net=/run/netns/${namespace} `;
+      if (namespace !== SANDBOX_NAMESPACE && !NAME.test(namespace))
+        throw new RangeError(`got "${namespace}" as a namespace`);
+      const enter = namespace === SANDBOX_NAMESPACE ? '' : `nsenter --net=/run/netns/${namespace} `;
       const writes = Object.entries(settings).map(([name, value]) => `echo ${value} >/proc/sys/net/${name}`);
-      const document = (command: string, content: string) => [`${command} <<'${END}'`, content, END];
+      const heredoc = (command: string, content: string) => [`${command} <<'${END}'`, content, END];
       return [
-        ...(writes.length > 0 ? document(`${enter}sh -e`, writes.join('\n')) : []),
+        ...(writes.length > 0 ? heredoc(`${enter}sh -e`, writes.join('\n')) : []),
         ...(ip.length > 0
-          ? document(`ip ${namespace === ROOM ? '' : `-netns ${namespace} `}-batch -`, ip.join('\n'))
+          ? heredoc(`ip ${namespace === SANDBOX_NAMESPACE ? '' : `-netns ${namespace} `}-batch -`, ip.join('\n'))
           : []),
-        ...(nft === undefined ? [] : document(`${enter}nft -f -`, nft)),
+        ...(nft === undefined ? [] : heredoc(`${enter}nft -f -`, nft)),
       ];
     })
     .join('\n');
@@ -50,15 +51,15 @@ export function scriptOf(steps: readonly Step[]): string {
  * Runs the steps in order.
  * @throws Error with the stderr of the first step that fails.
  */
-export async function take(steps: readonly Step[]): Promise<void> {
-  const child = spawn('sh', ['-e'], { stdio: ['pipe', 'ignore', 'pipe'], timeout: MS_MAX, killSignal: 'SIGKILL' });
-  const ended = new Promise<number | null>((resolve, reject) => {
+export async function runSteps(steps: readonly Step[]): Promise<void> {
+  const child = spawn('sh', ['-e'], { stdio: ['pipe', 'ignore', 'pipe'], timeout: TIMEOUT_MS, killSignal: 'SIGKILL' });
+  const exited = new Promise<number | null>((resolve, reject) => {
     child.on('exit', resolve);
     child.on('error', reject);
   });
   // The shell stops reading after an error. Ignore the broken pipe, because stderr explains the failure.
   child.stdin.on('error', () => undefined);
   child.stdin.end(`${scriptOf(steps)}\n`);
-  const [code, words] = await Promise.all([ended, text(child.stderr)]);
-  if (code !== 0) throw new Error(`network: ${words.trim() || 'timed out'}`);
+  const [code, stderr] = await Promise.all([exited, text(child.stderr)]);
+  if (code !== 0) throw new Error(`network: ${stderr.trim() || 'timed out'}`);
 }

@@ -4,18 +4,18 @@
  */
 
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
-import { INTERNET, type Link, type Network, type World } from '../world.ts';
+import { type EmulatedAccount, INTERNET, type Link, type Network } from '../world.ts';
 import { awsAddresses } from './aws-addresses.ts';
 import { type Peering, type RegionNetwork, readPeerings, readRegionNetworks, type Subnet } from './declared.ts';
-import { hostRoutes, type PluggedLink, plugSteps, routerName, setUpStep, unplugSteps } from './hosts.ts';
-import { ROOM, type Step, take } from './namespaces.ts';
+import { type AttachedLink, attachSteps, detachSteps, hostRoutes, routerName, setUpStep } from './hosts.ts';
+import { runSteps, SANDBOX_NAMESPACE, type Step } from './namespaces.ts';
 import { type Relay, startRelay } from './relay.ts';
-import { changes, internetLines, routerAddress, routerLines } from './routes.ts';
-import { rulesText } from './rules.ts';
-import { gathered, type NewHost, turns } from './turns.ts';
+import { diffRoutes, internetRoutes, routerAddress, routerRoutes } from './routes.ts';
+import { renderRuleset } from './rules.ts';
+import { createHostBatcher, createSerialQueue, type NewHost } from './turns.ts';
 
 /** The one-way latency between the US east and west coasts. */
-export const MILLISECONDS_APART = 35;
+export const INTER_REGION_DELAY_MS = 35;
 /** Interface names on EC2 start at ens5. */
 const FIRST_LINK = 5;
 
@@ -30,21 +30,21 @@ const ROUTER_SETTINGS = {
 const LINK_DEFAULTS = { 'ipv4/conf/default/proxy_arp': 1 };
 
 /** Creates the VPCs that are already in the registry. Call `refresh` to add later ones. */
-export async function openNetwork({ registry }: Pick<World, 'registry'>): Promise<Network> {
-  await take([
+export async function openNetwork({ registry }: Pick<EmulatedAccount, 'registry'>): Promise<Network> {
+  await runSteps([
     {
-      namespace: ROOM,
+      namespace: SANDBOX_NAMESPACE,
       settings: ROUTER_SETTINGS,
       ip: Object.values(INTERNET).map((address) => `addr add ${address}/32 dev lo`),
     },
   ]);
   const regions = new Regions(registry);
   await regions.refresh();
-  const inTurn = turns();
-  const addHosts = gathered(inTurn, (hosts) => regions.addHosts(hosts));
-  const change: typeof inTurn = (one) => {
+  const enqueue = createSerialQueue();
+  const addHosts = createHostBatcher(enqueue, (hosts) => regions.addHosts(hosts));
+  const change: typeof enqueue = (one) => {
     addHosts.end();
-    return inTurn(one);
+    return enqueue(one);
   };
   return {
     addHost: addHosts.add,
@@ -68,10 +68,10 @@ class Regions {
   readonly #relays = new Map<string, Relay & Peering>();
   /** The routes and rules last applied to each namespace. See `changes`. */
   readonly #appliedRoutes = new Map<string, readonly string[]>();
-  readonly #hosts = new Map<string, readonly PluggedLink[]>();
+  readonly #hosts = new Map<string, readonly AttachedLink[]>();
   readonly #lost = new Set<string>();
   #isCut = false;
-  #delayMs = MILLISECONDS_APART;
+  #delayMs = INTER_REGION_DELAY_MS;
   #ports = 0;
 
   constructor(registry: ResourceRegistry) {
@@ -82,18 +82,25 @@ class Regions {
     const before = this.#networks;
     this.#networks = readRegionNetworks(this.#registry);
     const isIn = (networks: readonly RegionNetwork[], region: string) => networks.some((one) => one.region === region);
-    await take(this.#networks.filter(({ region }) => !isIn(before, region)).flatMap(routerSteps));
+    await runSteps(this.#networks.filter(({ region }) => !isIn(before, region)).flatMap(routerSteps));
     const relaysGone = await this.#refreshRelays();
     const routers = this.#networks.flatMap((network) =>
-      this.#updateRoutes(routerName(network.region), routerLines(network, this.#relayDevices(network.region))),
+      this.#updateRoutes(routerName(network.region), routerRoutes(network, this.#relayDevices(network.region))),
     );
-    await take([...this.#updateRoutes(ROOM, this.#networks.flatMap(internetLines)), ...routers, ...this.#rules()]);
+    await runSteps([
+      ...this.#updateRoutes(SANDBOX_NAMESPACE, this.#networks.flatMap(internetRoutes)),
+      ...routers,
+      ...this.#rules(),
+    ]);
     // Close relays last. Deleting a device also deletes its routes, so the route deletions above would fail.
     await Promise.all(relaysGone.map((relay) => relay.close()));
     const gone = before.filter(({ region }) => !isIn(this.#networks, region));
     for (const { region } of gone) this.#appliedRoutes.delete(routerName(region));
-    await take(
-      gone.map(({ region }) => ({ namespace: ROOM, ip: [`link del ${region}`, `netns del ${routerName(region)}`] })),
+    await runSteps(
+      gone.map(({ region }) => ({
+        namespace: SANDBOX_NAMESPACE,
+        ip: [`link del ${region}`, `netns del ${routerName(region)}`],
+      })),
     );
   }
 
@@ -106,9 +113,9 @@ class Regions {
     for (const { name, links } of hosts) {
       try {
         if (this.#hosts.has(name)) throw new RangeError(`${name} is in the network already`);
-        const plugged = links.map((link, index) => this.#attach(name, { ...link, index, isSetUp: true }));
-        moved.push(...this.#detachMoved(plugged));
-        this.#hosts.set(name, plugged);
+        const attached = links.map((link, index) => this.#attach(name, { ...link, index, isSetUp: true }));
+        moved.push(...this.#detachMoved(attached));
+        this.#hosts.set(name, attached);
         added.push(name);
       } catch (error) {
         if (!(error instanceof RangeError)) throw error;
@@ -120,7 +127,7 @@ class Regions {
       const routes = this.#updateHostRoutes(name).flatMap(({ ip = [] }) => ip);
       return setUpStep(name, this.#hosts.get(name) ?? [], routes);
     });
-    await take([...moved, ...plugSteps(added, links), ...setUp]);
+    await runSteps([...moved, ...attachSteps(added, links), ...setUp]);
     return refused;
   }
 
@@ -128,11 +135,11 @@ class Regions {
     const links = this.#hosts.get(name);
     if (links === undefined) throw new RangeError(`${name} is not in the network`);
     await this.#refreshIfUnknown([link]);
-    const plugged = this.#attach(name, { ...link, index: links.length, isSetUp: false });
-    const moved = this.#detachMoved([plugged]);
-    this.#hosts.set(name, [...links, plugged]);
-    await take([...moved, ...plugSteps([], [plugged])]);
-    return plugged.name;
+    const attached = this.#attach(name, { ...link, index: links.length, isSetUp: false });
+    const moved = this.#detachMoved([attached]);
+    this.#hosts.set(name, [...links, attached]);
+    await runSteps([...moved, ...attachSteps([], [attached])]);
+    return attached.name;
   }
 
   async associate(macAddress: string, elasticAddress: string | undefined): Promise<void> {
@@ -143,7 +150,7 @@ class Regions {
       });
       this.#hosts.set(name, changed);
     }
-    await take(this.#rules());
+    await runSteps(this.#rules());
   }
 
   async removeHost(name: string): Promise<void> {
@@ -153,12 +160,12 @@ class Regions {
     this.#appliedRoutes.delete(name);
     // Deleting a region's router has already deleted its veth pairs.
     const left = links.filter((link) => this.#networks.some(({ region }) => region === link.region));
-    await take([...unplugSteps(left), { namespace: ROOM, ip: [`netns del ${name}`] }]);
+    await runSteps([...detachSteps(left), { namespace: SANDBOX_NAMESPACE, ip: [`netns del ${name}`] }]);
   }
 
   async setCut(isCut: boolean): Promise<void> {
     this.#isCut = isCut;
-    await take(this.#rules());
+    await runSteps(this.#rules());
   }
 
   async delay(milliseconds: number): Promise<void> {
@@ -174,7 +181,7 @@ class Regions {
     }
     if (isLost) this.#lost.add(place);
     else this.#lost.delete(place);
-    await take([...this.#rules(), ...[...this.#hosts.keys()].flatMap((name) => this.#updateHostRoutes(name))]);
+    await runSteps([...this.#rules(), ...[...this.#hosts.keys()].flatMap((name) => this.#updateHostRoutes(name))]);
   }
 
   isLost(subnetId: string): boolean {
@@ -187,7 +194,7 @@ class Regions {
   async close(): Promise<void> {
     await Promise.all([...this.#relays.values()].map((relay) => relay.close()));
     const names = [...this.#hosts.keys(), ...this.#networks.map(({ region }) => routerName(region))];
-    await take([{ namespace: ROOM, ip: names.map((name) => `netns del ${name}`) }]);
+    await runSteps([{ namespace: SANDBOX_NAMESPACE, ip: names.map((name) => `netns del ${name}`) }]);
   }
 
   /** Reloads the VPCs if an interface is unknown, because an instance can launch before its stack is complete. */
@@ -199,7 +206,7 @@ class Regions {
     if (!links.every(isKnown)) await this.refresh();
   }
 
-  #attach(host: string, link: Link & { readonly index: number; readonly isSetUp: boolean }): PluggedLink {
+  #attach(host: string, link: Link & { readonly index: number; readonly isSetUp: boolean }): AttachedLink {
     const { index, ...rest } = link;
     const network = this.#networks.find(({ region }) => region === link.region);
     const subnet = network?.subnets.find(({ id }) => id === link.subnetId);
@@ -215,9 +222,9 @@ class Regions {
    * Detaches interfaces that are moving to another instance. The previous instance may have crashed without releasing
    * them.
    */
-  #detachMoved(links: readonly PluggedLink[]): readonly Step[] {
+  #detachMoved(links: readonly AttachedLink[]): readonly Step[] {
     const addresses = new Set(links.map(({ address }) => address));
-    const moved: PluggedLink[] = [];
+    const moved: AttachedLink[] = [];
     for (const [name, own] of this.#hosts) {
       const [stays, goes] = [
         own.filter((link) => !addresses.has(link.address)),
@@ -226,7 +233,7 @@ class Regions {
       if (goes.length > 0) this.#hosts.set(name, stays);
       moved.push(...goes);
     }
-    return unplugSteps(moved);
+    return detachSteps(moved);
   }
 
   /**
@@ -244,11 +251,11 @@ class Regions {
       this.#ports += 1;
       const relay = await startRelay([`peer${this.#ports}a`, `peer${this.#ports}b`], this.#delayMs);
       this.#relays.set(peering.id, { ...relay, ...peering });
-      await take(
+      await runSteps(
         relay.devices.flatMap((device, side) => {
           const router = routerName(peering.regions[side] ?? '');
           return [
-            { namespace: ROOM, ip: [`link set ${device} netns ${router}`] },
+            { namespace: SANDBOX_NAMESPACE, ip: [`link set ${device} netns ${router}`] },
             { namespace: router, ip: [`link set ${device} up`] },
           ];
         }),
@@ -271,7 +278,7 @@ class Regions {
     const links = [...this.#hosts.values()].flat();
     return this.#networks.map((network) => ({
       namespace: routerName(network.region),
-      nft: rulesText({
+      nft: renderRuleset({
         network,
         awsAddresses: addresses,
         links: links.filter(({ region }) => region === network.region),
@@ -289,7 +296,7 @@ class Regions {
   }
 
   #updateRoutes(namespace: string, lines: readonly string[]): readonly Step[] {
-    const ip = changes(this.#appliedRoutes.get(namespace) ?? [], lines);
+    const ip = diffRoutes(this.#appliedRoutes.get(namespace) ?? [], lines);
     this.#appliedRoutes.set(namespace, lines);
     return ip.length > 0 ? [{ namespace, ip }] : [];
   }
@@ -300,9 +307,12 @@ function routerSteps(network: RegionNetwork): readonly Step[] {
   const { region } = network;
   const router = routerName(region);
   return [
-    { namespace: ROOM, ip: [`netns add ${router}`] },
+    { namespace: SANDBOX_NAMESPACE, ip: [`netns add ${router}`] },
     { namespace: router, settings: ROUTER_SETTINGS },
-    { namespace: ROOM, ip: [`link add ${region} type veth peer name wan netns ${router}`, `link set ${region} up`] },
+    {
+      namespace: SANDBOX_NAMESPACE,
+      ip: [`link add ${region} type veth peer name wan netns ${router}`, `link set ${region} up`],
+    },
     {
       namespace: router,
       settings: LINK_DEFAULTS,

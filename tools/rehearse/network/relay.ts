@@ -9,7 +9,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
 const PROGRAM = fileURLToPath(new URL('relay.py', import.meta.url));
-const START_MS_MAX = 10_000;
+const START_TIMEOUT_MS = 10_000;
 /** Uses real-time scheduling, because the delay would otherwise grow by a quarter on a busy host. */
 const REALTIME = ['chrt', '--fifo', '10'] as const;
 
@@ -29,7 +29,7 @@ export async function startRelay(devices: readonly [string, string], millisecond
   const ended = once(child, 'exit');
   const lines = createInterface(child.stdout);
   const isReady = await Promise.race([
-    once(lines, 'line', { signal: AbortSignal.timeout(START_MS_MAX) }).then(() => true),
+    once(lines, 'line', { signal: AbortSignal.timeout(START_TIMEOUT_MS) }).then(() => true),
     ended.then(() => false),
   ]);
   if (!isReady) throw new Error(`the relay between ${devices.join(' and ')} did not start`);

@@ -12,7 +12,7 @@ const SUBNET_TABLES = 100;
 /** Policy rule priorities, all ahead of the main table. */
 const PRIORITIES = { aws: 10, links: 20, subnets: 100 } as const;
 
-const OUT = `via ${INTERNET.aws} dev wan onlink`;
+const VIA_UPLINK = `via ${INTERNET.aws} dev wan onlink`;
 
 /**
  * Returns the router's address. On AWS, the router has the first host address of each subnet and does not respond on
@@ -26,12 +26,12 @@ export function routerAddress({ range }: Pick<RegionNetwork, 'range'>): string {
  * Returns the router's routes and rules without the `add` verb. See `changes`.
  * @param links the router's device names by peering connection ID.
  */
-export function routerLines(network: RegionNetwork, links: ReadonlyMap<string, string>): readonly string[] {
+export function routerRoutes(network: RegionNetwork, links: ReadonlyMap<string, string>): readonly string[] {
   const subnets = network.subnets.flatMap(({ range, routes }, index) => {
     const table = SUBNET_TABLES + index;
     return [
       ...routes.flatMap(({ destination, target }) => {
-        if (target.kind !== 'peering') return [`route ${destination} ${OUT} table ${table}`];
+        if (target.kind !== 'peering') return [`route ${destination} ${VIA_UPLINK} table ${table}`];
         const link = links.get(target.peeringId);
         // Drop packets while the other side of the peering does not exist.
         return [
@@ -44,10 +44,10 @@ export function routerLines(network: RegionNetwork, links: ReadonlyMap<string, s
     ];
   });
   return [
-    `route default ${OUT} table ${AWS_TABLE}`,
+    `route default ${VIA_UPLINK} table ${AWS_TABLE}`,
     `rule fwmark ${TO_AWS_MARK} lookup ${AWS_TABLE} priority ${PRIORITIES.aws}`,
     // Unassigned VPC addresses are routed to the uplink, where they are dropped silently.
-    `route ${network.range} ${OUT} table ${LINKS_TABLE}`,
+    `route ${network.range} ${VIA_UPLINK} table ${LINKS_TABLE}`,
     `rule lookup ${LINKS_TABLE} priority ${PRIORITIES.links}`,
     ...subnets,
     'route blackhole default',
@@ -58,7 +58,7 @@ export function routerLines(network: RegionNetwork, links: ReadonlyMap<string, s
  * Returns the routes from the internet namespace to a region. The private range is included so that the AWS endpoints
  * can reply to instances.
  */
-export function internetLines({ region, range, elasticAddresses }: RegionNetwork): readonly string[] {
+export function internetRoutes({ region, range, elasticAddresses }: RegionNetwork): readonly string[] {
   const through = `via ${routerAddress({ range })} dev ${region} onlink`;
   return [
     ...[publicAddressOf(range), ...elasticAddresses].map((to) => `route ${to} ${through} src ${INTERNET.client}`),
@@ -67,7 +67,7 @@ export function internetLines({ region, range, elasticAddresses }: RegionNetwork
 }
 
 /** Returns the `del` and `add` commands that turn `before` into `after`. Unchanged lines are left alone. */
-export function changes(before: readonly string[], after: readonly string[]): readonly string[] {
+export function diffRoutes(before: readonly string[], after: readonly string[]): readonly string[] {
   const commands = (verb: string, lines: readonly string[]) => lines.map((line) => line.replace(' ', ` ${verb} `));
   return [
     ...commands(

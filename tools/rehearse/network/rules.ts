@@ -7,12 +7,12 @@ import { covers } from '../../topology/cidr.ts';
 import { INTERNET, publicAddressOf, publicAddressOfLink } from '../world.ts';
 import { addressAt, addressIn } from './aws-addresses.ts';
 import type { Peer, RegionNetwork, Rule } from './declared.ts';
-import type { PluggedLink } from './hosts.ts';
+import type { AttachedLink } from './hosts.ts';
 
 export interface RouterState {
   readonly network: RegionNetwork;
   readonly awsAddresses: ReadonlyMap<string, string>;
-  readonly links: readonly PluggedLink[];
+  readonly links: readonly AttachedLink[];
   /** The CIDR blocks of a failed region or of its failed zones. */
   readonly lost: readonly string[];
   /** Whether all inter-region traffic is dropped. */
@@ -24,7 +24,7 @@ export const TO_AWS_MARK = 1;
 const TABLE = 'inet vpc';
 
 /** Returns a script that replaces the whole ruleset atomically, without breaking open connections. */
-export function rulesText(state: RouterState): string {
+export function renderRuleset(state: RouterState): string {
   const { network, links } = state;
   return [
     `table ${TABLE} { }`,
@@ -33,7 +33,7 @@ export function rulesText(state: RouterState): string {
     ...sets(state),
     ...groupChains(network),
     ...filterChains(state),
-    ...translationChains(state),
+    ...natChains(state),
     '}',
     ...links.flatMap((link) => memberLines('add', link)),
     '',
@@ -41,7 +41,7 @@ export function rulesText(state: RouterState): string {
 }
 
 /** Adds or deletes an interface's security group memberships and public address mapping. */
-export function memberLines(verb: 'add' | 'delete', link: PluggedLink): readonly string[] {
+export function memberLines(verb: 'add' | 'delete', link: AttachedLink): readonly string[] {
   const { port, address, securityGroupIds, isPublic } = link;
   const element = (set: string, value: string) => `${verb} element ${TABLE} ${set} { ${value} }`;
   const publicAddress = publicAddressOfLink(link);
@@ -156,7 +156,7 @@ function filterChains({ network, isCut }: RouterState): readonly string[] {
     'chain from_links {',
     'type filter hook prerouting priority mangle; policy accept;',
     'iifname != "link*" accept',
-    ...servers(network).map(({ match }) => `${match} meta mark set ${TO_AWS_MARK} accept`),
+    ...builtInServices(network).map(({ match }) => `${match} meta mark set ${TO_AWS_MARK} accept`),
     'ip daddr 169.254.0.0/16 drop',
     `ip daddr @endpoints tcp dport 443 meta mark set ${TO_AWS_MARK}`,
     ...(s3Subnets.length > 0
@@ -186,7 +186,7 @@ function filterChains({ network, isCut }: RouterState): readonly string[] {
   ];
 }
 
-function translationChains({ network }: RouterState): readonly string[] {
+function natChains({ network }: RouterState): readonly string[] {
   const gateways = network.subnets.flatMap(({ range, routes }) =>
     routes.flatMap(({ target }) => {
       if (target.kind !== 'nat') return [];
@@ -196,7 +196,7 @@ function translationChains({ network }: RouterState): readonly string[] {
   return [
     'chain arriving {',
     'type nat hook prerouting priority dstnat; policy accept;',
-    ...servers(network).map(({ match, address }) => `iifname "link*" ${match} dnat ip to ${address}`),
+    ...builtInServices(network).map(({ match, address }) => `iifname "link*" ${match} dnat ip to ${address}`),
     `iifname "link*" ip daddr @endpoints tcp dport 443 dnat ip to ${INTERNET.aws}`,
     'iifname "wan" dnat ip to ip daddr map @is_at',
     '}',
@@ -212,7 +212,7 @@ function translationChains({ network }: RouterState): readonly string[] {
 }
 
 /** Returns the services that bypass security groups: instance metadata, DNS and NTP. */
-function servers({ range }: RegionNetwork): readonly { readonly match: string; readonly address: string }[] {
+function builtInServices({ range }: RegionNetwork): readonly { readonly match: string; readonly address: string }[] {
   const names = `ip daddr { 169.254.169.253, ${addressAt(range, 2)} }`;
   return [
     { match: 'ip daddr 169.254.169.254 tcp dport 80', address: INTERNET.metadata },

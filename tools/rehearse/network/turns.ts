@@ -10,10 +10,10 @@ export interface NewHost {
   readonly links: readonly Link[];
 }
 
-type InTurn = <Result>(change: () => Promise<Result>) => Promise<Result>;
+type Enqueue = <Result>(change: () => Promise<Result>) => Promise<Result>;
 
 /** Returns a queue that starts each change after the previous one has settled. */
-export function turns(): InTurn {
+export function createSerialQueue(): Enqueue {
   let last: Promise<unknown> = Promise.resolve();
   return (change) => {
     const next = last.then(change);
@@ -26,32 +26,32 @@ export function turns(): InTurn {
  * Batches host additions.
  * @param addHosts returns an error for each rejected host, by name.
  */
-export function gathered(
-  inTurn: InTurn,
+export function createHostBatcher(
+  inTurn: Enqueue,
   addHosts: (hosts: readonly NewHost[]) => Promise<ReadonlyMap<string, Error>>,
 ): {
   add(name: string, links: readonly Link[]): Promise<void>;
   /** Closes the current batch, so that later hosts queue behind the changes requested before them. */
   end(): void;
 } {
-  let open: { readonly hosts: NewHost[]; readonly added: ReturnType<typeof addHosts> } | undefined;
+  let batch: { readonly hosts: NewHost[]; readonly added: ReturnType<typeof addHosts> } | undefined;
   const begin = () => {
     const hosts: NewHost[] = [];
     const added = inTurn(() => {
-      if (open?.hosts === hosts) open = undefined;
+      if (batch?.hosts === hosts) batch = undefined;
       return addHosts(hosts);
     });
     return { hosts, added };
   };
   return {
     add: async (name, links) => {
-      open ??= begin();
-      open.hosts.push({ name, links });
-      const refused = (await open.added).get(name);
+      batch ??= begin();
+      batch.hosts.push({ name, links });
+      const refused = (await batch.added).get(name);
       if (refused !== undefined) throw refused;
     },
     end: () => {
-      open = undefined;
+      batch = undefined;
     },
   };
 }

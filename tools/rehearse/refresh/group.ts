@@ -3,19 +3,19 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readGroups, startInNextSubnet } from '../machines/auto-scaling.ts';
 import { groupOf, type Instance, readInstances } from '../machines/instances.ts';
-import type { Balancers, Network, World } from '../world.ts';
-import { type Member, nextToEnd } from './plan.ts';
+import type { EmulatedAccount, LoadBalancers, Network } from '../world.ts';
+import { type Member, nextToTerminate } from './plan.ts';
 
 const TEMPLATE_TAG = 'aws:ec2launchtemplate:id';
 const VERSION_TAG = 'aws:ec2launchtemplate:version';
 const POLL_MS = 250;
 /** AWS allows a deregistration delay of up to an hour. Our targets drain within 30 s. */
-const LEAVES_MS_MAX = 120_000;
+const DRAIN_TIMEOUT_MS = 120_000;
 
 interface GroupOptions {
   readonly region: string;
   readonly groupName: string;
-  readonly balancers: Balancers;
+  readonly balancers: LoadBalancers;
   readonly network: Pick<Network, 'isLost'>;
   readonly warmUpSeconds: number;
   readonly skipMatching: boolean;
@@ -23,28 +23,28 @@ interface GroupOptions {
 
 export interface RefreshedGroup {
   /** Returns the desired capacity. */
-  machines(): Promise<number>;
-  look(): Promise<readonly Member[]>;
+  desiredCapacity(): Promise<number>;
+  listMembers(): Promise<readonly Member[]>;
   start(): Promise<void>;
   /** Deregisters an instance, waits for its requests to drain, and terminates it. */
   end(id: string): Promise<void>;
   /** Launches or terminates instances to reach the given count. Instances that are not ready are terminated first. */
-  keep(machines: number): Promise<void>;
+  scaleTo(machines: number): Promise<void>;
 }
 
-export function createGroup(world: Pick<World, 'moto'>, options: GroupOptions): RefreshedGroup {
+export function createGroup(world: Pick<EmulatedAccount, 'moto'>, options: GroupOptions): RefreshedGroup {
   const { region, groupName, balancers, network, warmUpSeconds, skipMatching } = options;
   const { moto } = world;
   /** When each instance was first seen healthy, in ms since the epoch. */
   const healthySince = new Map<string, number>();
-  let atFirst: ReadonlySet<string> | undefined;
+  let initialIds: ReadonlySet<string> | undefined;
   const call = (service: string, operation: string, parameters: object) =>
     moto.call({ service, region, operation, parameters });
   const read = async () => {
     const [group] = await readGroups(world, region, [groupName]);
     if (group === undefined) throw new RangeError(`AutoScalingGroup name not found: ${groupName}`);
     const instances = (await readInstances(moto, region)).filter(({ tags }) => groupOf(tags) === groupName);
-    atFirst ??= new Set(instances.map(({ id }) => id));
+    initialIds ??= new Set(instances.map(({ id }) => id));
     return { group, instances };
   };
   const isHealthy = (instance: Instance, targetGroupArns: readonly string[]) => {
@@ -53,18 +53,18 @@ export function createGroup(world: Pick<World, 'moto'>, options: GroupOptions): 
   };
 
   const group: RefreshedGroup = {
-    machines: async () => (await read()).group.DesiredCapacity,
-    look: async () => {
+    desiredCapacity: async () => (await read()).group.DesiredCapacity,
+    listMembers: async () => {
       const { group: declared, instances } = await read();
       const { LaunchTemplate: template, TargetGroupARNs: arns } = declared;
       return instances.map((instance) => {
         const { id, zone, tags } = instance;
         const matches = tags[TEMPLATE_TAG] === template?.LaunchTemplateId && tags[VERSION_TAG] === template?.Version;
-        const isNew = matches && (skipMatching || atFirst?.has(id) !== true);
+        const isNew = matches && (skipMatching || initialIds?.has(id) !== true);
         const wasHealthySince = isHealthy(instance, arns) ? (healthySince.get(id) ?? Date.now()) : undefined;
         if (wasHealthySince === undefined) healthySince.delete(id);
         else healthySince.set(id, wasHealthySince);
-        const isWarm = atFirst?.has(id) === true || Date.now() >= (wasHealthySince ?? 0) + warmUpSeconds * 1000;
+        const isWarm = initialIds?.has(id) === true || Date.now() >= (wasHealthySince ?? 0) + warmUpSeconds * 1000;
         return { id, zone, isNew, isReady: wasHealthySince !== undefined && isWarm };
       });
     },
@@ -86,15 +86,15 @@ export function createGroup(world: Pick<World, 'moto'>, options: GroupOptions): 
       for (const TargetGroupArn of declared.TargetGroupARNs)
         await call('elbv2', 'DeregisterTargets', { TargetGroupArn, Targets: [{ Id: id }] });
       await balancers.refresh();
-      const deadline = Date.now() + LEAVES_MS_MAX;
+      const deadline = Date.now() + DRAIN_TIMEOUT_MS;
       while (statesOf(instance, balancers).length > 0 && Date.now() < deadline) await sleep(POLL_MS);
       await call('ec2', 'TerminateInstances', { InstanceIds: [id] });
     },
-    keep: async (machines) => {
+    scaleTo: async (machines) => {
       for (;;) {
-        const members = await group.look();
+        const members = await group.listMembers();
         if (members.length === machines) return;
-        const [surplus] = members.length > machines ? [nextToEnd(members, members)] : [];
+        const [surplus] = members.length > machines ? [nextToTerminate(members, members)] : [];
         if (surplus === undefined) await group.start();
         else await group.end(surplus.id);
       }
@@ -104,7 +104,7 @@ export function createGroup(world: Pick<World, 'moto'>, options: GroupOptions): 
 }
 
 /** Returns an instance's health in each of its target groups. */
-function statesOf({ id, interfaces }: Instance, balancers: Pick<Balancers, 'health'>) {
+function statesOf({ id, interfaces }: Instance, balancers: Pick<LoadBalancers, 'health'>) {
   const ids = [id, ...interfaces.map(({ address }) => address)];
   return balancers.health().filter(({ targetId }) => ids.includes(targetId));
 }

@@ -23,7 +23,7 @@ export interface Preferences {
   readonly maxHealthyPercentage: number;
 }
 
-export type Move =
+export type RefreshAction =
   | { readonly step: 'start' | 'wait' | 'done' }
   | { readonly step: 'end' /** The instance ID. */; readonly id: string };
 
@@ -34,12 +34,15 @@ export function boundsOf(machines: number, { minHealthyPercentage, maxHealthyPer
   return { machines, readyMin, machinesMax: Math.max(most, readyMin + 1) };
 }
 
-export function nextMove(members: readonly Member[], { machines, readyMin, machinesMax }: Bounds): Move {
+export function nextRefreshAction(
+  members: readonly Member[],
+  { machines, readyMin, machinesMax }: Bounds,
+): RefreshAction {
   const old = members.filter(({ isNew }) => !isNew);
   if (old.length === 0 && members.length >= machines) {
     return { step: members.every(({ isReady }) => isReady) ? 'done' : 'wait' };
   }
-  const next = nextToEnd(old, members);
+  const next = nextToTerminate(old, members);
   const ready = members.filter(({ isReady }) => isReady).length;
   // An instance that is not ready may only be slow, so it is terminated only after its replacement has launched.
   if (next !== undefined && (next.isReady ? ready : members.length) > readyMin) return { step: 'end', id: next.id };
@@ -47,9 +50,9 @@ export function nextMove(members: readonly Member[], { machines, readyMin, machi
 }
 
 /** Prefers a candidate that is not ready, and then one in the zone with the most instances. */
-export function nextToEnd(candidates: readonly Member[], members: readonly Member[]): Member | undefined {
-  const neighbours = (zone: string) => members.filter((one) => one.zone === zone).length;
+export function nextToTerminate(candidates: readonly Member[], members: readonly Member[]): Member | undefined {
+  const countInZone = (zone: string) => members.filter((one) => one.zone === zone).length;
   return candidates.toSorted(
-    (one, other) => Number(one.isReady) - Number(other.isReady) || neighbours(other.zone) - neighbours(one.zone),
+    (one, other) => Number(one.isReady) - Number(other.isReady) || countInZone(other.zone) - countInZone(one.zone),
   )[0];
 }

@@ -7,13 +7,13 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
 import type { CreatedResource } from '../../trial/resource-registry.ts';
-import type { Balancers, Network, World } from '../world.ts';
+import type { EmulatedAccount, LoadBalancers, Network } from '../world.ts';
 import { createGroup, type RefreshedGroup } from './group.ts';
-import { boundsOf, nextMove, type Preferences } from './plan.ts';
+import { boundsOf, nextRefreshAction, type Preferences } from './plan.ts';
 
-const LOOK_EVERY_MS = 1000;
+const POLL_INTERVAL_MS = 1000;
 /** Divisor for the instance warm-up time, during which nothing observable happens in a rehearsal. */
-const WARMS_UP_QUICKER = 10;
+const WARM_UP_SPEEDUP = 10;
 
 const percentage = z.coerce.number();
 const policySchema = z.object({
@@ -59,16 +59,16 @@ export interface Refreshes {
    * Starts a refresh.
    * @throws Error if one is already in progress.
    */
-  start(place: Pick<Refresh, 'region' | 'groupName'>, preferences: RefreshPreferences): Refresh;
+  start(groupRef: Pick<Refresh, 'region' | 'groupName'>, preferences: RefreshPreferences): Refresh;
   /**
    * Cancels a group's refresh after its current step.
    * @returns undefined if no refresh is in progress.
    */
-  cancel(place: Pick<Refresh, 'region' | 'groupName'>): Refresh | undefined;
+  cancel(groupRef: Pick<Refresh, 'region' | 'groupName'>): Refresh | undefined;
 }
 
-interface RefreshParts {
-  readonly balancers: Balancers;
+interface RefreshDeps {
+  readonly balancers: LoadBalancers;
   readonly network: Pick<Network, 'isLost'>;
   /** Applies the deployment's changes so far to the network and DNS. */
   readonly settle: () => Promise<void>;
@@ -77,16 +77,16 @@ interface RefreshParts {
   readonly only: string | undefined;
 }
 
-export function createRefreshes(world: World, { settle, say, only, ...parts }: RefreshParts): Refreshes {
+export function createRefreshes(world: EmulatedAccount, { settle, say, only, ...deps }: RefreshDeps): Refreshes {
   const runs: Run[] = [];
-  const underWay = ({ region, groupName }: Pick<Refresh, 'region' | 'groupName'>) =>
+  const findActive = ({ region, groupName }: Pick<Refresh, 'region' | 'groupName'>) =>
     runs.find((one) => one.region === region && one.groupName === groupName && one.endedAt === undefined);
 
   const begin = (
     { region, groupName }: Pick<Refresh, 'region' | 'groupName'>,
     preferences: RefreshPreferences,
   ): { readonly run: Run; readonly ended: Promise<void> } => {
-    const other = underWay({ region, groupName });
+    const other = findActive({ region, groupName });
     if (other !== undefined)
       throw new Error(`An Instance Refresh is already in progress and blocks the execution of this Instance Refresh.`);
     const run: Run = {
@@ -97,9 +97,9 @@ export function createRefreshes(world: World, { settle, say, only, ...parts }: R
     const group = createGroup(world, {
       region,
       groupName,
-      ...parts,
+      ...deps,
       ...preferences,
-      warmUpSeconds: preferences.warmUpSeconds / WARMS_UP_QUICKER,
+      warmUpSeconds: preferences.warmUpSeconds / WARM_UP_SPEEDUP,
     });
     const ended = replaceAll(run, { group, preferences, say })
       .catch((error: unknown) => {
@@ -135,13 +135,13 @@ export function createRefreshes(world: World, { settle, say, only, ...parts }: R
       await ended;
       if (run.status !== 'Successful') throw new Error(`the instance refresh of ${groupName} was cancelled`);
     },
-    start: (place, preferences) => {
-      const { run, ended } = begin(place, preferences);
-      ended.catch((error: unknown) => say(`refresh of ${place.groupName}: ${String(error)}`));
+    start: (groupRef, preferences) => {
+      const { run, ended } = begin(groupRef, preferences);
+      ended.catch((error: unknown) => say(`refresh of ${groupRef.groupName}: ${String(error)}`));
       return run;
     },
-    cancel: (place) => {
-      const run = underWay(place);
+    cancel: (groupRef) => {
+      const run = findActive(groupRef);
       if (run !== undefined) run.status = 'Cancelling';
       return run;
     },
@@ -156,26 +156,26 @@ async function replaceAll(
     say,
   }: { readonly group: RefreshedGroup; readonly preferences: Preferences; readonly say: (line: string) => void },
 ): Promise<void> {
-  const machines = await group.machines();
+  const machines = await group.desiredCapacity();
   const bounds = boundsOf(machines, preferences);
-  let told = '';
+  let lastLine = '';
   while (run.status === 'InProgress') {
-    const members = await group.look();
+    const members = await group.listMembers();
     const done = members.filter(({ isNew, isReady }) => isNew && isReady).length;
     run.percentageComplete = machines === 0 ? 100 : Math.min(100, Math.floor((done * 100) / machines));
     const line = `  ${run.groupName}: ${done} of ${machines} instances replaced`;
-    if (line !== told) say(line);
-    told = line;
-    const move = nextMove(members, bounds);
+    if (line !== lastLine) say(line);
+    lastLine = line;
+    const move = nextRefreshAction(members, bounds);
     if (move.step === 'done') {
       run.status = 'Successful';
       return;
     }
     if (move.step === 'start') await group.start();
     else if (move.step === 'end') await group.end(move.id);
-    else await sleep(LOOK_EVERY_MS);
+    else await sleep(POLL_INTERVAL_MS);
   }
   // After a cancellation, Auto Scaling keeps the replaced instances and restores the desired capacity.
-  await group.keep(machines);
+  await group.scaleTo(machines);
   run.status = 'Cancelled';
 }

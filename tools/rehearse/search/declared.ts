@@ -1,6 +1,6 @@
 /** Reads the OpenSearch domain's network settings from the deployed templates. */
 
-import { items, members } from '../../../operator/assembly.ts';
+import { asArray, asObject } from '../../../operator/assembly.ts';
 import type { CreatedResource, ResourceRegistry } from '../../trial/resource-registry.ts';
 import { linkOf } from '../balancers/links.ts';
 import type { Link } from '../world.ts';
@@ -10,8 +10,8 @@ import type { Link } from '../world.ts';
  * @throws RangeError if the domain is not in a VPC.
  */
 export function searchLink(registry: ResourceRegistry, domain: CreatedResource): Link {
-  const { SubnetIds: subnets, SecurityGroupIds: groups } = members(domain.declared['VPCOptions']);
-  const [subnetId] = items(subnets).map(String);
+  const { SubnetIds: subnets, SecurityGroupIds: groups } = asObject(domain.declared['VPCOptions']);
+  const [subnetId] = asArray(subnets).map(String);
   if (subnetId === undefined) throw new RangeError(`the OpenSearch domain ${domain.physicalId} has no subnet`);
-  return linkOf(registry, domain, { subnetId, securityGroupIds: items(groups).map(String), isPublic: false });
+  return linkOf(registry, domain, { subnetId, securityGroupIds: asArray(groups).map(String), isPublic: false });
 }

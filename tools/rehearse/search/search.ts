@@ -2,25 +2,25 @@
 
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { members } from '../../../operator/assembly.ts';
+import { asObject } from '../../../operator/assembly.ts';
 import { startOpenSearch } from '../../opensearch/server.ts';
 import type { CreatedResource, ResourceRegistry } from '../../trial/resource-registry.ts';
 import { certificateNames, readableName } from '../balancers/declared.ts';
 import { startHaproxy } from '../balancers/haproxy.ts';
-import type { Network, World } from '../world.ts';
+import type { EmulatedAccount, Network } from '../world.ts';
 import { searchLink } from './declared.ts';
 
 /** On the sandbox's private `/run`, so the indexed logs are discarded with the rehearsal. */
 const FOLDER = '/run/search';
 /** The request timeout of Amazon OpenSearch Service. */
-const ANSWER_SECONDS_MAX = 300;
+const RESPONSE_TIMEOUT_SECONDS = 300;
 
 /**
  * Starts the domain if the templates declare one. The sandbox cannot reach Maven, so call `fetchOpenSearch`
  * (`tools/opensearch/server.ts`) beforehand.
  */
-export async function openSearch(
-  { registry, authority }: Pick<World, 'registry' | 'authority'>,
+export async function startOpenSearchDomain(
+  { registry, authority }: Pick<EmulatedAccount, 'registry' | 'authority'>,
   { network }: { readonly network: Network },
 ): Promise<{ close(): Promise<void> }> {
   const [domain, ...others] = registry.ofType('AWS::OpenSearchService::Domain');
@@ -44,16 +44,16 @@ export async function openSearch(
 defaults
   mode http
   timeout connect 5s
-  timeout client ${ANSWER_SECONDS_MAX}s
-  timeout server ${ANSWER_SECONDS_MAX}s
+  timeout client ${RESPONSE_TIMEOUT_SECONDS}s
+  timeout server ${RESPONSE_TIMEOUT_SECONDS}s
 listen domain
   bind ${link.address}:443 namespace ${namespace} ssl crt ${pem} alpn h2,http/1.1
   server opensearch ${new URL(opensearch.url).host}
 `;
-  const front = await startHaproxy(text, { folder: FOLDER, control });
+  const proxy = await startHaproxy(text, { folder: FOLDER, control });
   return {
     close: async () => {
-      await front.stop();
+      await proxy.stop();
       await opensearch.stop();
       await network.removeHost(namespace);
     },
@@ -62,7 +62,7 @@ listen domain
 
 /** Returns the names in the custom endpoint's certificate, plus the AWS-assigned endpoint. */
 function namesOf(registry: ResourceRegistry, domain: CreatedResource): readonly string[] {
-  const { CustomEndpointCertificateArn: arn } = members(domain.declared['DomainEndpointOptions']);
+  const { CustomEndpointCertificateArn: arn } = asObject(domain.declared['DomainEndpointOptions']);
   const own = typeof arn === 'string' ? certificateNames(registry, arn, domain.stack.region) : [];
   return [...own, String(domain.attributes['DomainEndpoint'])];
 }

@@ -13,24 +13,24 @@ const LOCAL_NAMES = ['localhost', ''];
 const [host = '', port = ''] = process.argv.slice(2);
 
 process.once('message', (_, server) => {
-  if (server instanceof Server) server.on('connection', (near) => void join(near));
+  if (server instanceof Server) server.on('connection', (client) => void forward(client));
 });
 // The parent process has exited.
 process.once('disconnect', () => process.exit(0));
 
-async function join(near: Socket): Promise<void> {
-  near.pause();
+async function forward(client: Socket): Promise<void> {
+  client.pause();
   const address = await addressOf(host).catch(() => undefined);
   if (address === undefined) {
     console.error(`Connection to destination port failed: ${host} has no address here`);
-    near.destroy();
+    client.destroy();
     return;
   }
-  const far = connect(Number(port), address);
-  far.once('error', ({ message }) => console.error(`Connection to destination port failed: ${message}`));
+  const upstream = connect(Number(port), address);
+  upstream.once('error', ({ message }) => console.error(`Connection to destination port failed: ${message}`));
   for (const [one, other] of [
-    [near, far],
-    [far, near],
+    [client, upstream],
+    [upstream, client],
   ] as const) {
     // On a graceful close, `pipe` still delivers the buffered data.
     one.once('error', () => other.destroy()).pipe(other);

@@ -15,11 +15,11 @@ export interface Destination {
  * @param machineName the instance name, which is also the namespace name.
  * @returns the forwarding process. Kill it to close the tunnel.
  */
-export function leadThrough(machineName: string, server: Server, { host, port }: Destination): ChildProcess {
+export function forwardThroughInstance(machineName: string, server: Server, { host, port }: Destination): ChildProcess {
   const program = [process.execPath, '--disable-warning=ExperimentalWarning', join(import.meta.dirname, 'far-end.ts')];
-  const farEnd = spawn('nsenter', [`--net=/run/netns/${machineName}`, ...program, host, String(port)], {
+  const forwarder = spawn('nsenter', [`--net=/run/netns/${machineName}`, ...program, host, String(port)], {
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
   });
-  farEnd.send('connections', server, () => server.close());
-  return farEnd;
+  forwarder.send('connections', server, () => server.close());
+  return forwarder;
 }

@@ -9,7 +9,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { createServer } from 'node:net';
 import * as z from 'zod';
 import { STREAM_PREFIX } from '../aws/session-operations.ts';
-import { leadThrough } from './near-end.ts';
+import { forwardThroughInstance } from './near-end.ts';
 
 const sessionSchema = z.object({ SessionId: z.string(), StreamUrl: z.string().startsWith(STREAM_PREFIX) });
 const requestSchema = z.object({
@@ -21,11 +21,11 @@ type Request = z.infer<typeof requestSchema>;
 const [response = '', , , , request = '{}'] = process.argv.slice(2);
 const { SessionId, StreamUrl } = sessionSchema.parse(JSON.parse(process.env[response] ?? response));
 const machine = StreamUrl.slice(STREAM_PREFIX.length);
-const asked = requestSchema.parse(JSON.parse(request));
+const sessionRequest = requestSchema.parse(JSON.parse(request));
 
 console.log(`\nStarting session with SessionId: ${SessionId}`);
-if (asked.DocumentName.startsWith('AWS-StartPortForwardingSession')) await forwardPort(asked);
-else openShell(asked);
+if (sessionRequest.DocumentName.startsWith('AWS-StartPortForwardingSession')) await forwardPort(sessionRequest);
+else openShell(sessionRequest);
 
 async function forwardPort({ Parameters: given }: Request): Promise<void> {
   const [host = 'localhost'] = given['host'] ?? [];
@@ -35,10 +35,10 @@ async function forwardPort({ Parameters: given }: Request): Promise<void> {
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject).listen(Number(localPort), '127.0.0.1', resolve);
   });
-  const farEnd = leadThrough(machine, server, { host, port: Number(port) });
-  farEnd.once('exit', (code) => process.exit(code ?? 1));
+  const forwarder = forwardThroughInstance(machine, server, { host, port: Number(port) });
+  forwarder.once('exit', (code) => process.exit(code ?? 1));
   console.log(`Port ${localPort} opened for sessionId ${SessionId}.\nWaiting for connections...`);
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => farEnd.kill());
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => forwarder.kill());
 }
 
 function openShell({ Parameters: given }: Request): void {

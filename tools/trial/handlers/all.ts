@@ -1,10 +1,10 @@
 /** The handlers of all resource types that a trial deployment supports. */
 
-import { BALANCERS } from './balancers.ts';
+import { LOAD_BALANCERS } from './balancers.ts';
 import { BUCKETS } from './buckets.ts';
 import { DNS } from './dns.ts';
 import { IMAGES } from './images.ts';
-import { MACHINES } from './machines.ts';
+import { COMPUTE } from './machines.ts';
 import { MESSAGES } from './messages.ts';
 import { NETWORK } from './network.ts';
 import { OPERATION } from './operation.ts';
@@ -15,8 +15,8 @@ import { SECURITY_GROUPS } from './security-groups.ts';
 export const HANDLERS: ResourceHandlers = {
   ...NETWORK,
   ...SECURITY_GROUPS,
-  ...MACHINES,
-  ...BALANCERS,
+  ...COMPUTE,
+  ...LOAD_BALANCERS,
   ...DNS,
   ...SECRETS,
   ...MESSAGES,

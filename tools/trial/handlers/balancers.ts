@@ -1,25 +1,25 @@
 /** Resource handlers for load balancers, listeners, target groups and WAF. */
 
-import { items, members, type Properties } from '../../../operator/assembly.ts';
+import { asArray, asObject, type Properties } from '../../../operator/assembly.ts';
 import {
   at,
   create,
-  found,
+  findInList,
+  type ResourceContext,
   type ResourceHandler,
   type ResourceHandlers,
-  type Site,
   tagsOf,
 } from './resource-handler.ts';
 
 /** The AWS limit on load balancer and target group names. */
 const NAME_CHARACTERS_MAX = 32;
 
-export const BALANCERS: ResourceHandlers = {
+export const LOAD_BALANCERS: ResourceHandlers = {
   'AWS::ElasticLoadBalancingV2::LoadBalancer': {
-    make: async (site, declared) => {
+    make: async (context, declared) => {
       const { LoadBalancerAttributes: attributes, ...rest } = declared;
-      const arn = await createTagged(site, 'LoadBalancer', rest);
-      await site.call('elbv2:ModifyLoadBalancerAttributes', {
+      const arn = await createTagged(context, 'LoadBalancer', rest);
+      await context.call('elbv2:ModifyLoadBalancerAttributes', {
         LoadBalancerArn: arn.physicalId,
         Attributes: attributes ?? [],
       });
@@ -33,110 +33,112 @@ export const BALANCERS: ResourceHandlers = {
         },
       };
     },
-    read: async (ask, { physicalId: LoadBalancerArn }) => {
-      const one = found(await ask('elbv2:DescribeLoadBalancers'), 'LoadBalancers', { LoadBalancerArn });
+    read: async (query, { physicalId: LoadBalancerArn }) => {
+      const one = findInList(await query('elbv2:DescribeLoadBalancers'), 'LoadBalancers', { LoadBalancerArn });
       if (one === undefined) return undefined;
-      const { Attributes: attributes = null } = await ask('elbv2:DescribeLoadBalancerAttributes', { LoadBalancerArn });
-      const zones = items(one['AvailabilityZones']).map(members);
+      const { Attributes: attributes = null } = await query('elbv2:DescribeLoadBalancerAttributes', {
+        LoadBalancerArn,
+      });
+      const zones = asArray(one['AvailabilityZones']).map(asObject);
       return {
         ...one,
         LoadBalancerAttributes: attributes,
         Subnets: zones.map(({ SubnetId: id = null }) => id),
         SubnetMappings: zones.map(({ SubnetId: id = null, LoadBalancerAddresses: addresses }) => ({
           SubnetId: id,
-          ...members(at(addresses, '0')),
+          ...asObject(at(addresses, '0')),
         })),
       };
     },
     writeOnly: ['PrivateIPv4Address'],
   },
   'AWS::ElasticLoadBalancingV2::TargetGroup': {
-    make: async (site, declared) => {
+    make: async (context, declared) => {
       const { TargetGroupAttributes: attributes, Targets: targets, ...rest } = declared;
-      const group = await createTagged(site, 'TargetGroup', rest);
+      const group = await createTagged(context, 'TargetGroup', rest);
       const TargetGroupArn = group.physicalId;
-      await site.call('elbv2:ModifyTargetGroupAttributes', { TargetGroupArn, Attributes: attributes ?? [] });
-      if (targets !== undefined) await site.call('elbv2:RegisterTargets', { TargetGroupArn, Targets: targets });
+      await context.call('elbv2:ModifyTargetGroupAttributes', { TargetGroupArn, Attributes: attributes ?? [] });
+      if (targets !== undefined) await context.call('elbv2:RegisterTargets', { TargetGroupArn, Targets: targets });
       const name = TargetGroupArn.split(':').at(-1) ?? null;
       return { ...group, attributes: { ...group.attributes, TargetGroupFullName: name } };
     },
-    read: async (ask, { physicalId: TargetGroupArn }) => {
-      const one = found(await ask('elbv2:DescribeTargetGroups'), 'TargetGroups', { TargetGroupArn });
+    read: async (query, { physicalId: TargetGroupArn }) => {
+      const one = findInList(await query('elbv2:DescribeTargetGroups'), 'TargetGroups', { TargetGroupArn });
       if (one === undefined) return undefined;
-      const { Attributes: attributes = null } = await ask('elbv2:DescribeTargetGroupAttributes', { TargetGroupArn });
-      const health = await ask('elbv2:DescribeTargetHealth', { TargetGroupArn });
-      const targets = items(health['TargetHealthDescriptions']).map((one) => members(one)['Target'] ?? null);
+      const { Attributes: attributes = null } = await query('elbv2:DescribeTargetGroupAttributes', { TargetGroupArn });
+      const health = await query('elbv2:DescribeTargetHealth', { TargetGroupArn });
+      const targets = asArray(health['TargetHealthDescriptions']).map((one) => asObject(one)['Target'] ?? null);
       return { ...one, TargetGroupAttributes: attributes, Targets: targets };
     },
   },
   'AWS::ElasticLoadBalancingV2::Listener': {
-    make: (site, declared) =>
+    make: (context, declared) =>
       create(
-        site,
+        context,
         'elbv2:CreateListener',
-        { ...declared, Tags: tagsOf(site, undefined) },
+        { ...declared, Tags: tagsOf(context, undefined) },
         { answer: 'Listeners.0', id: 'ListenerArn' },
       ),
-    read: async (ask, { physicalId: ListenerArn }, { LoadBalancerArn: balancer }) =>
-      found(await ask('elbv2:DescribeListeners', { LoadBalancerArn: balancer }), 'Listeners', { ListenerArn }),
+    read: async (query, { physicalId: ListenerArn }, { LoadBalancerArn: balancer }) =>
+      findInList(await query('elbv2:DescribeListeners', { LoadBalancerArn: balancer }), 'Listeners', { ListenerArn }),
   },
   'AWS::ElasticLoadBalancingV2::ListenerRule': {
-    make: (site, declared) =>
+    make: (context, declared) =>
       create(
-        site,
+        context,
         'elbv2:CreateRule',
-        { ...declared, Tags: tagsOf(site, undefined) },
+        { ...declared, Tags: tagsOf(context, undefined) },
         { answer: 'Rules.0', id: 'RuleArn' },
       ),
-    read: async (ask, { physicalId: RuleArn }, { ListenerArn }) => {
-      const one = found(await ask('elbv2:DescribeRules', { ListenerArn }), 'Rules', { RuleArn });
+    read: async (query, { physicalId: RuleArn }, { ListenerArn }) => {
+      const one = findInList(await query('elbv2:DescribeRules', { ListenerArn }), 'Rules', { RuleArn });
       return one && { ...one, ListenerArn: ListenerArn ?? null };
     },
   },
-  'AWS::WAFv2::IPSet': firewallPart('IPSet'),
-  'AWS::WAFv2::WebACL': firewallPart('WebACL'),
+  'AWS::WAFv2::IPSet': wafHandler('IPSet'),
+  'AWS::WAFv2::WebACL': wafHandler('WebACL'),
   'AWS::WAFv2::WebACLAssociation': {
-    make: async (site, declared) => {
-      await site.call('wafv2:AssociateWebACL', declared);
+    make: async (context, declared) => {
+      await context.call('wafv2:AssociateWebACL', declared);
       return { physicalId: `${declared['ResourceArn']}|${declared['WebACLArn']}`, attributes: {} };
     },
-    read: async (ask, _, { ResourceArn = null }) => {
-      const acl = at(await ask('wafv2:GetWebACLForResource', { ResourceArn }), 'WebACL.ARN');
+    read: async (query, _, { ResourceArn = null }) => {
+      const acl = at(await query('wafv2:GetWebACLForResource', { ResourceArn }), 'WebACL.ARN');
       return acl === undefined ? undefined : { ResourceArn, WebACLArn: acl };
     },
   },
   'AWS::WAFv2::LoggingConfiguration': {
-    make: async (site, declared) => {
-      await site.call('wafv2:PutLoggingConfiguration', { LoggingConfiguration: declared });
+    make: async (context, declared) => {
+      await context.call('wafv2:PutLoggingConfiguration', { LoggingConfiguration: declared });
       return { physicalId: String(declared['ResourceArn']), attributes: {} };
     },
-    read: async (ask, { physicalId: ResourceArn }) => {
-      const answer = await ask('wafv2:GetLoggingConfiguration', { ResourceArn });
-      return members(answer['LoggingConfiguration']);
+    read: async (query, { physicalId: ResourceArn }) => {
+      const response = await query('wafv2:GetLoggingConfiguration', { ResourceArn });
+      return asObject(response['LoggingConfiguration']);
     },
   },
 };
 
-function createTagged(site: Site, what: 'LoadBalancer' | 'TargetGroup', declared: Properties) {
+function createTagged(context: ResourceContext, what: 'LoadBalancer' | 'TargetGroup', declared: Properties) {
   const parameters = {
-    Name: site.generatedName(NAME_CHARACTERS_MAX),
+    Name: context.generatedName(NAME_CHARACTERS_MAX),
     ...declared,
-    Tags: tagsOf(site, declared['Tags']),
+    Tags: tagsOf(context, declared['Tags']),
   };
-  return create(site, `elbv2:Create${what}`, parameters, { answer: `${what}s.0`, id: `${what}Arn` });
+  return create(context, `elbv2:Create${what}`, parameters, { answer: `${what}s.0`, id: `${what}Arn` });
 }
 
-function firewallPart(what: 'IPSet' | 'WebACL'): ResourceHandler {
+function wafHandler(what: 'IPSet' | 'WebACL'): ResourceHandler {
   return {
-    make: async (site, declared) => {
-      const parameters = { Name: site.generatedName(128), ...declared, Tags: tagsOf(site, declared['Tags']) };
-      const answer = await site.call(`wafv2:Create${what}`, parameters);
-      const { Name: name, Id: id, ARN: arn = null } = members(answer['Summary']);
+    make: async (context, declared) => {
+      const parameters = { Name: context.generatedName(128), ...declared, Tags: tagsOf(context, declared['Tags']) };
+      const response = await context.call(`wafv2:Create${what}`, parameters);
+      const { Name: name, Id: id, ARN: arn = null } = asObject(response['Summary']);
       return { physicalId: `${name}|${id}|${declared['Scope']}`, attributes: { Arn: arn, Id: id ?? null } };
     },
-    read: async (ask, { physicalId }) => {
+    read: async (query, { physicalId }) => {
       const [Name, Id, Scope = null] = physicalId.split('|');
-      return { ...members((await ask(`wafv2:Get${what}`, { Name, Id, Scope }))[what]), Scope };
+      return { ...asObject((await query(`wafv2:Get${what}`, { Name, Id, Scope }))[what]), Scope };
     },
   };
 }

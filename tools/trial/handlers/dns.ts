@@ -1,47 +1,47 @@
 /** Resource handlers for Route 53 hosted zones, records and health checks, and for ACM certificates. */
 
-import { items, members, type TemplateValue } from '../../../operator/assembly.ts';
-import { at, create, found, type ResourceHandlers, tagsOf } from './resource-handler.ts';
+import { asArray, asObject, type TemplateValue } from '../../../operator/assembly.ts';
+import { at, create, findInList, type ResourceHandlers, tagsOf } from './resource-handler.ts';
 
 export const DNS: ResourceHandlers = {
   'AWS::Route53::HostedZone': {
-    make: async (site, declared) => {
+    make: async (context, declared) => {
       const { HostedZoneConfig: config, VPCs: networks, Name: name } = declared;
-      const [first, ...others] = items(networks);
+      const [first, ...others] = asArray(networks);
       const parameters = {
         Name: name,
-        CallerReference: site.generatedName(128),
-        HostedZoneConfig: { ...members(config), PrivateZone: first !== undefined },
+        CallerReference: context.generatedName(128),
+        HostedZoneConfig: { ...asObject(config), PrivateZone: first !== undefined },
         VPC: first,
       };
-      const zone = await create(site, 'route53:CreateHostedZone', parameters, { answer: 'HostedZone', id: 'Id' });
+      const zone = await create(context, 'route53:CreateHostedZone', parameters, { answer: 'HostedZone', id: 'Id' });
       const id = zone.physicalId.replace('/hostedzone/', '');
-      for (const VPC of others) await site.call('route53:AssociateVPCWithHostedZone', { HostedZoneId: id, VPC });
+      for (const VPC of others) await context.call('route53:AssociateVPCWithHostedZone', { HostedZoneId: id, VPC });
       return { physicalId: id, attributes: { Id: id } };
     },
-    read: async (ask, { physicalId: Id }) => {
-      const answer = await ask('route53:GetHostedZone', { Id });
-      const zone = members(answer['HostedZone']);
+    read: async (query, { physicalId: Id }) => {
+      const response = await query('route53:GetHostedZone', { Id });
+      const zone = asObject(response['HostedZone']);
       return {
         Name: withoutLastDot(zone['Name']),
         HostedZoneConfig: zone['Config'] ?? null,
-        VPCs: answer['VPCs'] ?? null,
+        VPCs: response['VPCs'] ?? null,
       };
     },
   },
   'AWS::Route53::RecordSet': {
-    make: async (site, declared) => {
+    make: async (context, declared) => {
       const { HostedZoneId, ResourceRecords: values, ...rest } = declared;
-      const records = values === undefined ? undefined : items(values).map((Value) => ({ Value }));
+      const records = values === undefined ? undefined : asArray(values).map((Value) => ({ Value }));
       const change = { Action: 'CREATE', ResourceRecordSet: { ...rest, ResourceRecords: records } };
-      await site.call('route53:ChangeResourceRecordSets', { HostedZoneId, ChangeBatch: { Changes: [change] } });
+      await context.call('route53:ChangeResourceRecordSets', { HostedZoneId, ChangeBatch: { Changes: [change] } });
       return { physicalId: String(declared['Name']), attributes: {} };
     },
-    read: async (ask, _, declared) => {
+    read: async (query, _, declared) => {
       const { HostedZoneId = null, Name: name, Type: type = null, SetIdentifier: set } = declared;
-      const { ResourceRecordSets: all } = await ask('route53:ListResourceRecordSets', { HostedZoneId });
-      const record = items(all)
-        .map(members)
+      const { ResourceRecordSets: all } = await query('route53:ListResourceRecordSets', { HostedZoneId });
+      const record = asArray(all)
+        .map(asObject)
         .find(
           (one) =>
             withoutLastDot(one['Name']) === withoutLastDot(name) &&
@@ -49,38 +49,41 @@ export const DNS: ResourceHandlers = {
             one['SetIdentifier'] === set,
         );
       if (record === undefined) return undefined;
-      const values = items(record['ResourceRecords']).map((one) => members(one)['Value'] ?? null);
+      const values = asArray(record['ResourceRecords']).map((one) => asObject(one)['Value'] ?? null);
       return { ...record, HostedZoneId, Name: name ?? null, ResourceRecords: values };
     },
   },
   'AWS::Route53::HealthCheck': {
-    make: async (site, declared) => {
-      const parameters = { CallerReference: site.generatedName(64), HealthCheckConfig: declared['HealthCheckConfig'] };
-      const check = await create(site, 'route53:CreateHealthCheck', parameters, { answer: 'HealthCheck', id: 'Id' });
-      await site.call('route53:ChangeTagsForResource', {
+    make: async (context, declared) => {
+      const parameters = {
+        CallerReference: context.generatedName(64),
+        HealthCheckConfig: declared['HealthCheckConfig'],
+      };
+      const check = await create(context, 'route53:CreateHealthCheck', parameters, { answer: 'HealthCheck', id: 'Id' });
+      await context.call('route53:ChangeTagsForResource', {
         ResourceType: 'healthcheck',
         ResourceId: check.physicalId,
-        AddTags: tagsOf(site, declared['HealthCheckTags']),
+        AddTags: tagsOf(context, declared['HealthCheckTags']),
       });
       return { ...check, attributes: { HealthCheckId: check.physicalId } };
     },
-    read: async (ask, { physicalId: Id }) => {
-      const check = found(await ask('route53:ListHealthChecks'), 'HealthChecks', { Id });
-      const tags = await ask('route53:ListTagsForResource', { ResourceType: 'healthcheck', ResourceId: Id });
+    read: async (query, { physicalId: Id }) => {
+      const check = findInList(await query('route53:ListHealthChecks'), 'HealthChecks', { Id });
+      const tags = await query('route53:ListTagsForResource', { ResourceType: 'healthcheck', ResourceId: Id });
       return check && { ...check, HealthCheckTags: at(tags, 'ResourceTagSet.Tags') ?? null };
     },
   },
   'AWS::CertificateManager::Certificate': {
-    make: async (site, declared) => {
+    make: async (context, declared) => {
       // CloudFormation writes the DNS validation records itself, so the named zones must exist.
       const { DomainValidationOptions: validation, ...rest } = declared;
-      for (const { HostedZoneId: Id } of items(validation).map(members))
-        await site.call('route53:GetHostedZone', { Id });
-      const parameters = { ...rest, Tags: tagsOf(site, declared['Tags']) };
-      return create(site, 'acm:RequestCertificate', parameters, { id: 'CertificateArn' });
+      for (const { HostedZoneId: Id } of asArray(validation).map(asObject))
+        await context.call('route53:GetHostedZone', { Id });
+      const parameters = { ...rest, Tags: tagsOf(context, declared['Tags']) };
+      return create(context, 'acm:RequestCertificate', parameters, { id: 'CertificateArn' });
     },
-    read: async (ask, { physicalId: CertificateArn }) => {
-      const certificate = members((await ask('acm:DescribeCertificate', { CertificateArn }))['Certificate']);
+    read: async (query, { physicalId: CertificateArn }) => {
+      const certificate = asObject((await query('acm:DescribeCertificate', { CertificateArn }))['Certificate']);
       return {
         ...certificate,
         ValidationMethod: at(certificate, 'DomainValidationOptions.0.ValidationMethod') ?? null,

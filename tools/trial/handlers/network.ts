@@ -1,31 +1,39 @@
 /** Resource handlers for VPCs, subnets, routes, gateways, peering, endpoints, network interfaces and flow logs. */
 
-import { items, members, type Properties } from '../../../operator/assembly.ts';
-import { among, at, create, found, type ResourceHandlers, type Site, tagsOf } from './resource-handler.ts';
+import { asArray, asObject, type Properties } from '../../../operator/assembly.ts';
+import {
+  at,
+  create,
+  findInList,
+  type ResourceContext,
+  type ResourceHandlers,
+  readFromList,
+  tagsOf,
+} from './resource-handler.ts';
 
 /** Converts tags to EC2's `TagSpecifications` format. */
-export function ec2Tags(site: Site, resourceType: string, { Tags: own }: Properties) {
-  const tags = tagsOf(site, own);
+export function ec2Tags(context: ResourceContext, resourceType: string, { Tags: own }: Properties) {
+  const tags = tagsOf(context, own);
   // EC2 rejects a tag specification without tags.
   return { TagSpecifications: tags.length === 0 ? [] : [{ ResourceType: resourceType, Tags: tags }], Tags: undefined };
 }
 
 export const NETWORK: ResourceHandlers = {
   'AWS::EC2::VPC': {
-    make: async (site, declared) => {
+    make: async (context, declared) => {
       const { EnableDnsHostnames: hostnames, EnableDnsSupport: support, ...rest } = declared;
-      const parameters = { ...rest, ...ec2Tags(site, 'vpc', declared) };
-      const vpc = await create(site, 'ec2:CreateVpc', parameters, { answer: 'Vpc', id: 'VpcId' });
+      const parameters = { ...rest, ...ec2Tags(context, 'vpc', declared) };
+      const vpc = await create(context, 'ec2:CreateVpc', parameters, { answer: 'Vpc', id: 'VpcId' });
       const VpcId = vpc.physicalId;
       // EC2 accepts only one attribute per call.
-      await site.call('ec2:ModifyVpcAttribute', { VpcId, EnableDnsSupport: { Value: support ?? true } });
-      await site.call('ec2:ModifyVpcAttribute', { VpcId, EnableDnsHostnames: { Value: hostnames ?? false } });
+      await context.call('ec2:ModifyVpcAttribute', { VpcId, EnableDnsSupport: { Value: support ?? true } });
+      await context.call('ec2:ModifyVpcAttribute', { VpcId, EnableDnsHostnames: { Value: hostnames ?? false } });
       return vpc;
     },
-    read: async (ask, { physicalId: VpcId }) => {
-      const vpc = found(await ask('ec2:DescribeVpcs'), 'Vpcs', { VpcId });
-      const support = await ask('ec2:DescribeVpcAttribute', { VpcId, Attribute: 'enableDnsSupport' });
-      const hostnames = await ask('ec2:DescribeVpcAttribute', { VpcId, Attribute: 'enableDnsHostnames' });
+    read: async (query, { physicalId: VpcId }) => {
+      const vpc = findInList(await query('ec2:DescribeVpcs'), 'Vpcs', { VpcId });
+      const support = await query('ec2:DescribeVpcAttribute', { VpcId, Attribute: 'enableDnsSupport' });
+      const hostnames = await query('ec2:DescribeVpcAttribute', { VpcId, Attribute: 'enableDnsHostnames' });
       return (
         vpc && {
           ...vpc,
@@ -36,182 +44,182 @@ export const NETWORK: ResourceHandlers = {
     },
   },
   'AWS::EC2::Subnet': {
-    make: async (site, declared) => {
+    make: async (context, declared) => {
       const { MapPublicIpOnLaunch: isPublic, ...rest } = declared;
-      const parameters = { ...rest, ...ec2Tags(site, 'subnet', declared) };
-      const subnet = await create(site, 'ec2:CreateSubnet', parameters, { answer: 'Subnet', id: 'SubnetId' });
+      const parameters = { ...rest, ...ec2Tags(context, 'subnet', declared) };
+      const subnet = await create(context, 'ec2:CreateSubnet', parameters, { answer: 'Subnet', id: 'SubnetId' });
       const change = { SubnetId: subnet.physicalId, MapPublicIpOnLaunch: { Value: isPublic ?? false } };
-      await site.call('ec2:ModifySubnetAttribute', change);
+      await context.call('ec2:ModifySubnetAttribute', change);
       return subnet;
     },
-    read: among('ec2:DescribeSubnets', 'Subnets', 'SubnetId'),
+    read: readFromList('ec2:DescribeSubnets', 'Subnets', 'SubnetId'),
   },
   'AWS::EC2::SubnetCidrReservation': {
-    make: (site, declared) =>
+    make: (context, declared) =>
       create(
-        site,
+        context,
         'ec2:CreateSubnetCidrReservation',
-        { ...declared, ...ec2Tags(site, 'subnet-cidr-reservation', declared) },
+        { ...declared, ...ec2Tags(context, 'subnet-cidr-reservation', declared) },
         {
           answer: 'SubnetCidrReservation',
           id: 'SubnetCidrReservationId',
         },
       ),
-    read: async (ask, { physicalId }, { SubnetId: subnetId }) => {
-      const answer = await ask('ec2:GetSubnetCidrReservations', { SubnetId: subnetId });
-      const reservation = found(answer, 'SubnetIpv4CidrReservations', { SubnetCidrReservationId: physicalId });
+    read: async (query, { physicalId }, { SubnetId: subnetId }) => {
+      const response = await query('ec2:GetSubnetCidrReservations', { SubnetId: subnetId });
+      const reservation = findInList(response, 'SubnetIpv4CidrReservations', { SubnetCidrReservationId: physicalId });
       // Moto drops a reservation's tags.
       return reservation && { ...reservation, Tags: null };
     },
     writeOnly: ['Description'],
   },
   'AWS::EC2::RouteTable': {
-    make: (site, declared) =>
+    make: (context, declared) =>
       create(
-        site,
+        context,
         'ec2:CreateRouteTable',
-        { ...declared, ...ec2Tags(site, 'route-table', declared) },
+        { ...declared, ...ec2Tags(context, 'route-table', declared) },
         { answer: 'RouteTable', id: 'RouteTableId' },
       ),
-    read: among('ec2:DescribeRouteTables', 'RouteTables', 'RouteTableId'),
+    read: readFromList('ec2:DescribeRouteTables', 'RouteTables', 'RouteTableId'),
   },
   'AWS::EC2::SubnetRouteTableAssociation': {
-    make: (site, declared) => create(site, 'ec2:AssociateRouteTable', declared, { id: 'AssociationId' }),
-    read: async (ask, { physicalId }, { RouteTableId: id }) => {
-      const table = found(await ask('ec2:DescribeRouteTables'), 'RouteTables', { RouteTableId: String(id) });
-      return found(table ?? {}, 'Associations', { RouteTableAssociationId: physicalId });
+    make: (context, declared) => create(context, 'ec2:AssociateRouteTable', declared, { id: 'AssociationId' }),
+    read: async (query, { physicalId }, { RouteTableId: id }) => {
+      const table = findInList(await query('ec2:DescribeRouteTables'), 'RouteTables', { RouteTableId: String(id) });
+      return findInList(table ?? {}, 'Associations', { RouteTableAssociationId: physicalId });
     },
   },
   'AWS::EC2::Route': {
-    make: async (site, declared) => {
-      await site.call('ec2:CreateRoute', declared);
+    make: async (context, declared) => {
+      await context.call('ec2:CreateRoute', declared);
       const { RouteTableId: table, DestinationCidrBlock: destination } = declared;
       return { physicalId: `${table}|${destination}`, attributes: { CidrBlock: destination ?? null } };
     },
-    read: async (ask, _, { RouteTableId: id, DestinationCidrBlock: destination }) => {
-      const table = found(await ask('ec2:DescribeRouteTables'), 'RouteTables', { RouteTableId: String(id) });
-      const route = found(table ?? {}, 'Routes', { DestinationCidrBlock: String(destination) });
+    read: async (query, _, { RouteTableId: id, DestinationCidrBlock: destination }) => {
+      const table = findInList(await query('ec2:DescribeRouteTables'), 'RouteTables', { RouteTableId: String(id) });
+      const route = findInList(table ?? {}, 'Routes', { DestinationCidrBlock: String(destination) });
       return route && { ...route, RouteTableId: String(id) };
     },
   },
   'AWS::EC2::InternetGateway': {
-    make: (site, declared) =>
-      create(site, 'ec2:CreateInternetGateway', ec2Tags(site, 'internet-gateway', declared), {
+    make: (context, declared) =>
+      create(context, 'ec2:CreateInternetGateway', ec2Tags(context, 'internet-gateway', declared), {
         answer: 'InternetGateway',
         id: 'InternetGatewayId',
       }),
-    read: among('ec2:DescribeInternetGateways', 'InternetGateways', 'InternetGatewayId'),
+    read: readFromList('ec2:DescribeInternetGateways', 'InternetGateways', 'InternetGatewayId'),
   },
   'AWS::EC2::VPCGatewayAttachment': {
-    make: async (site, declared) => {
-      await site.call('ec2:AttachInternetGateway', declared);
+    make: async (context, declared) => {
+      await context.call('ec2:AttachInternetGateway', declared);
       return { physicalId: `IGW|${declared['VpcId']}`, attributes: { AttachmentType: 'IGW' } };
     },
-    read: async (ask, _, { InternetGatewayId: id, VpcId: vpcId }) => {
-      const gateways = await ask('ec2:DescribeInternetGateways');
-      const gateway = found(gateways, 'InternetGateways', { InternetGatewayId: String(id) });
-      const attachment = found(gateway ?? {}, 'Attachments', { VpcId: String(vpcId) });
+    read: async (query, _, { InternetGatewayId: id, VpcId: vpcId }) => {
+      const gateways = await query('ec2:DescribeInternetGateways');
+      const gateway = findInList(gateways, 'InternetGateways', { InternetGatewayId: String(id) });
+      const attachment = findInList(gateway ?? {}, 'Attachments', { VpcId: String(vpcId) });
       return attachment && { ...attachment, InternetGatewayId: String(id) };
     },
   },
   'AWS::EC2::EIP': {
-    make: (site, declared) =>
+    make: (context, declared) =>
       create(
-        site,
+        context,
         'ec2:AllocateAddress',
-        { ...declared, ...ec2Tags(site, 'elastic-ip', declared) },
+        { ...declared, ...ec2Tags(context, 'elastic-ip', declared) },
         { id: 'PublicIp' },
       ),
-    read: among('ec2:DescribeAddresses', 'Addresses', 'PublicIp'),
+    read: readFromList('ec2:DescribeAddresses', 'Addresses', 'PublicIp'),
   },
   'AWS::EC2::NatGateway': {
-    make: (site, declared) =>
+    make: (context, declared) =>
       create(
-        site,
+        context,
         'ec2:CreateNatGateway',
-        { ...declared, ...ec2Tags(site, 'natgateway', declared) },
+        { ...declared, ...ec2Tags(context, 'natgateway', declared) },
         { answer: 'NatGateway', id: 'NatGatewayId' },
       ),
-    read: async (ask, { physicalId: NatGatewayId }) => {
-      const gateway = found(await ask('ec2:DescribeNatGateways'), 'NatGateways', { NatGatewayId });
+    read: async (query, { physicalId: NatGatewayId }) => {
+      const gateway = findInList(await query('ec2:DescribeNatGateways'), 'NatGateways', { NatGatewayId });
       return gateway && { ...gateway, AllocationId: at(gateway, 'NatGatewayAddresses.0.AllocationId') ?? null };
     },
   },
   'AWS::EC2::VPCPeeringConnection': {
-    make: async (site, declared) => {
+    make: async (context, declared) => {
       const made = await create(
-        site,
+        context,
         'ec2:CreateVpcPeeringConnection',
-        { ...declared, ...ec2Tags(site, 'vpc-peering-connection', declared) },
+        { ...declared, ...ec2Tags(context, 'vpc-peering-connection', declared) },
         { answer: 'VpcPeeringConnection', id: 'VpcPeeringConnectionId' },
       );
       // CloudFormation accepts the peering automatically if both VPCs are in the same account.
-      const region = String(declared['PeerRegion'] ?? site.region);
+      const region = String(declared['PeerRegion'] ?? context.region);
       const accepting = { VpcPeeringConnectionId: made.physicalId };
-      await site.call('ec2:AcceptVpcPeeringConnection', accepting, { region });
+      await context.call('ec2:AcceptVpcPeeringConnection', accepting, { region });
       return { ...made, attributes: { ...made.attributes, Id: made.physicalId } };
     },
-    read: async (ask, { physicalId: id }) => {
-      const answer = await ask('ec2:DescribeVpcPeeringConnections');
-      const connection = found(answer, 'VpcPeeringConnections', { VpcPeeringConnectionId: id });
+    read: async (query, { physicalId: id }) => {
+      const response = await query('ec2:DescribeVpcPeeringConnections');
+      const connection = findInList(response, 'VpcPeeringConnections', { VpcPeeringConnectionId: id });
       const { AccepterVpcInfo: accepter, RequesterVpcInfo: requester } = connection ?? {};
       if (connection === undefined || at(connection, 'Status.Code') !== 'active') return undefined;
-      const { VpcId: there, Region: region } = members(accepter);
+      const { VpcId: peerVpcId, Region: region } = asObject(accepter);
       return {
         ...connection,
-        VpcId: members(requester)['VpcId'] ?? null,
-        PeerVpcId: there ?? null,
+        VpcId: asObject(requester)['VpcId'] ?? null,
+        PeerVpcId: peerVpcId ?? null,
         PeerRegion: region ?? null,
       };
     },
   },
   'AWS::EC2::VPCEndpoint': {
-    make: (site, declared) =>
+    make: (context, declared) =>
       create(
-        site,
+        context,
         'ec2:CreateVpcEndpoint',
-        { ...declared, ...ec2Tags(site, 'vpc-endpoint', declared) },
+        { ...declared, ...ec2Tags(context, 'vpc-endpoint', declared) },
         { answer: 'VpcEndpoint', id: 'VpcEndpointId' },
       ),
-    read: async (ask, { physicalId: id }) => {
-      const endpoint = found(await ask('ec2:DescribeVpcEndpoints'), 'VpcEndpoints', { VpcEndpointId: id });
+    read: async (query, { physicalId: id }) => {
+      const endpoint = findInList(await query('ec2:DescribeVpcEndpoints'), 'VpcEndpoints', { VpcEndpointId: id });
       return endpoint && { ...endpoint, SecurityGroupIds: groupIds(endpoint['Groups']) };
     },
   },
   'AWS::EC2::NetworkInterface': {
-    make: (site, declared) =>
+    make: (context, declared) =>
       create(
-        site,
+        context,
         'ec2:CreateNetworkInterface',
         {
           ...declared,
           Groups: declared['GroupSet'],
           GroupSet: undefined,
-          ...ec2Tags(site, 'network-interface', declared),
+          ...ec2Tags(context, 'network-interface', declared),
         },
         { answer: 'NetworkInterface', id: 'NetworkInterfaceId' },
       ),
-    read: async (ask, { physicalId: id }) => {
-      const answer = await ask('ec2:DescribeNetworkInterfaces');
-      const one = found(answer, 'NetworkInterfaces', { NetworkInterfaceId: id });
+    read: async (query, { physicalId: id }) => {
+      const response = await query('ec2:DescribeNetworkInterfaces');
+      const one = findInList(response, 'NetworkInterfaces', { NetworkInterfaceId: id });
       return one && { ...one, GroupSet: groupIds(one['Groups']), Tags: one['TagSet'] ?? null };
     },
   },
   'AWS::EC2::FlowLog': {
-    make: async (site, { ResourceId: resourceId, ...rest }) => {
-      const tags = ec2Tags(site, 'vpc-flow-log', rest);
-      const answer = await site.call('ec2:CreateFlowLogs', { ...rest, ...tags, ResourceIds: [resourceId] });
-      const id = at(answer, 'FlowLogIds.0');
+    make: async (context, { ResourceId: resourceId, ...rest }) => {
+      const tags = ec2Tags(context, 'vpc-flow-log', rest);
+      const response = await context.call('ec2:CreateFlowLogs', { ...rest, ...tags, ResourceIds: [resourceId] });
+      const id = at(response, 'FlowLogIds.0');
       if (typeof id !== 'string')
-        throw new Error(`the flow log was not created: ${JSON.stringify(answer['Unsuccessful'])}`);
+        throw new Error(`the flow log was not created: ${JSON.stringify(response['Unsuccessful'])}`);
       return { physicalId: id, attributes: { Id: id } };
     },
-    read: among('ec2:DescribeFlowLogs', 'FlowLogs', 'FlowLogId'),
+    read: readFromList('ec2:DescribeFlowLogs', 'FlowLogs', 'FlowLogId'),
     // The API omits the type, because the resource ID implies it.
     writeOnly: ['ResourceType'],
   },
 };
 
 function groupIds(groups: Properties[string] | undefined): readonly string[] {
-  return items(groups).map((one) => String(members(one)['GroupId']));
+  return asArray(groups).map((one) => String(asObject(one)['GroupId']));
 }

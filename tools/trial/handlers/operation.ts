@@ -3,51 +3,52 @@
  * Backup.
  */
 
-import { items, members, type Properties } from '../../../operator/assembly.ts';
+import { asArray, asObject, type Properties } from '../../../operator/assembly.ts';
 import {
-  type Ask,
-  among,
   at,
   create,
   documentText,
-  found,
+  findInList,
+  type ReadCall,
   type ResourceHandlers,
+  readFromList,
   tagMap,
   tagsOf,
 } from './resource-handler.ts';
 
 export const OPERATION: ResourceHandlers = {
   'AWS::Logs::LogGroup': {
-    make: async (site, declared) => {
-      const { LogGroupName: name = site.generatedName(512), RetentionInDays: days, Tags: tags, ...rest } = declared;
+    make: async (context, declared) => {
+      const { LogGroupName: name = context.generatedName(512), RetentionInDays: days, Tags: tags, ...rest } = declared;
       const own = Object.fromEntries(
-        items(tags)
-          .map(members)
+        asArray(tags)
+          .map(asObject)
           .map(({ Key, Value = null }) => [String(Key), Value]),
       );
-      await site.call('logs:CreateLogGroup', { ...rest, logGroupName: name, tags: tagMap(site, own) });
-      if (days !== undefined) await site.call('logs:PutRetentionPolicy', { logGroupName: name, retentionInDays: days });
-      const arn = `arn:aws:logs:${site.region}:${site.account}:log-group:${name}:*`;
+      await context.call('logs:CreateLogGroup', { ...rest, logGroupName: name, tags: tagMap(context, own) });
+      if (days !== undefined)
+        await context.call('logs:PutRetentionPolicy', { logGroupName: name, retentionInDays: days });
+      const arn = `arn:aws:logs:${context.region}:${context.account}:log-group:${name}:*`;
       return { physicalId: String(name), attributes: { Arn: arn } };
     },
-    read: among('logs:DescribeLogGroups', 'logGroups', 'logGroupName'),
+    read: readFromList('logs:DescribeLogGroups', 'logGroups', 'logGroupName'),
   },
   'AWS::Logs::ResourcePolicy': {
-    make: async (site, declared) => {
-      await site.call('logs:PutResourcePolicy', declared);
+    make: async (context, declared) => {
+      await context.call('logs:PutResourcePolicy', declared);
       return { physicalId: String(declared['PolicyName']), attributes: {} };
     },
-    read: among('logs:DescribeResourcePolicies', 'resourcePolicies', 'policyName'),
-    taken: async (ask) =>
-      items((await ask('logs:DescribeResourcePolicies'))['resourcePolicies']).map((one) =>
-        String(members(one)['policyName']),
+    read: readFromList('logs:DescribeResourcePolicies', 'resourcePolicies', 'policyName'),
+    taken: async (query) =>
+      asArray((await query('logs:DescribeResourcePolicies'))['resourcePolicies']).map((one) =>
+        String(asObject(one)['policyName']),
       ),
   },
   'AWS::OpenSearchService::Domain': {
-    make: async (site, declared) => {
+    make: async (context, declared) => {
       const { AccessPolicies: policies, Tags: tags, ...rest } = declared;
-      const parameters = { ...rest, AccessPolicies: documentText(policies), TagList: tagsOf(site, tags) };
-      const domain = await create(site, 'opensearch:CreateDomain', parameters, {
+      const parameters = { ...rest, AccessPolicies: documentText(policies), TagList: tagsOf(context, tags) };
+      const domain = await create(context, 'opensearch:CreateDomain', parameters, {
         answer: 'DomainStatus',
         id: 'DomainName',
       });
@@ -57,135 +58,145 @@ export const OPERATION: ResourceHandlers = {
         attributes: { ...domain.attributes, DomainEndpoint: endpoint ?? at(endpoints, 'vpc') ?? null },
       };
     },
-    read: async (ask, { physicalId: DomainName }) =>
-      members((await ask('opensearch:DescribeDomain', { DomainName }))['DomainStatus']),
+    read: async (query, { physicalId: DomainName }) =>
+      asObject((await query('opensearch:DescribeDomain', { DomainName }))['DomainStatus']),
   },
   'AWS::CloudWatch::Alarm': {
-    make: async (site, declared) => {
-      const name = String(declared['AlarmName'] ?? site.generatedName(255));
-      await site.call('cloudwatch:PutMetricAlarm', { ...declared, AlarmName: name, Tags: tagsOf(site, undefined) });
-      const arn = `arn:aws:cloudwatch:${site.region}:${site.account}:alarm:${name}`;
+    make: async (context, declared) => {
+      const name = String(declared['AlarmName'] ?? context.generatedName(255));
+      await context.call('cloudwatch:PutMetricAlarm', {
+        ...declared,
+        AlarmName: name,
+        Tags: tagsOf(context, undefined),
+      });
+      const arn = `arn:aws:cloudwatch:${context.region}:${context.account}:alarm:${name}`;
       return { physicalId: name, attributes: { Arn: arn } };
     },
-    read: among('cloudwatch:DescribeAlarms', 'MetricAlarms', 'AlarmName'),
-    taken: async (ask) =>
-      items((await ask('cloudwatch:DescribeAlarms'))['MetricAlarms']).map((one) => String(members(one)['AlarmName'])),
+    read: readFromList('cloudwatch:DescribeAlarms', 'MetricAlarms', 'AlarmName'),
+    taken: async (query) =>
+      asArray((await query('cloudwatch:DescribeAlarms'))['MetricAlarms']).map((one) =>
+        String(asObject(one)['AlarmName']),
+      ),
   },
   'AWS::CloudWatch::Dashboard': {
-    make: async (site, declared) => {
-      await site.call('cloudwatch:PutDashboard', declared);
+    make: async (context, declared) => {
+      await context.call('cloudwatch:PutDashboard', declared);
       return { physicalId: String(declared['DashboardName']), attributes: {} };
     },
-    read: (ask, { physicalId: DashboardName }) => ask('cloudwatch:GetDashboard', { DashboardName }),
-    taken: async (ask) =>
-      items((await ask('cloudwatch:ListDashboards'))['DashboardEntries']).map((one) =>
-        String(members(one)['DashboardName']),
+    read: (query, { physicalId: DashboardName }) => query('cloudwatch:GetDashboard', { DashboardName }),
+    taken: async (query) =>
+      asArray((await query('cloudwatch:ListDashboards'))['DashboardEntries']).map((one) =>
+        String(asObject(one)['DashboardName']),
       ),
   },
   'AWS::Budgets::Budget': {
-    make: async (site, declared) => {
-      await site.call('budgets:CreateBudget', { AccountId: site.account, ...declared });
+    make: async (context, declared) => {
+      await context.call('budgets:CreateBudget', { AccountId: context.account, ...declared });
       return { physicalId: String(at(declared, 'Budget.BudgetName')), attributes: {} };
     },
-    read: async (ask, { physicalId: BudgetName }, { Budget: budget }) => {
+    read: async (query, { physicalId: BudgetName }, { Budget: budget }) => {
       // The account ID is not a template property, so it is read from the caller identity.
-      const answer = await ask('budgets:DescribeBudgets', { AccountId: await accountId(ask) });
-      const one = found(answer, 'Budgets', { BudgetName: String(members(budget)['BudgetName'] ?? BudgetName) });
-      const notifications = await ask('budgets:DescribeNotificationsForBudget', {
-        AccountId: await accountId(ask),
+      const response = await query('budgets:DescribeBudgets', { AccountId: await accountId(query) });
+      const one = findInList(response, 'Budgets', { BudgetName: String(asObject(budget)['BudgetName'] ?? BudgetName) });
+      const notifications = await query('budgets:DescribeNotificationsForBudget', {
+        AccountId: await accountId(query),
         BudgetName,
       });
-      const each = items(notifications['Notifications']).map((Notification) => ({ Notification }));
+      const each = asArray(notifications['Notifications']).map((Notification) => ({ Notification }));
       return one && { Budget: one, NotificationsWithSubscribers: each };
     },
     writeOnly: ['Subscribers'],
   },
   'AWS::Scheduler::ScheduleGroup': {
-    make: async (site, declared) => {
-      const group = await site.call('scheduler:CreateScheduleGroup', {
+    make: async (context, declared) => {
+      const group = await context.call('scheduler:CreateScheduleGroup', {
         ...declared,
-        Tags: tagsOf(site, declared['Tags']),
+        Tags: tagsOf(context, declared['Tags']),
       });
       return { physicalId: String(declared['Name']), attributes: { Arn: group['ScheduleGroupArn'] ?? null } };
     },
-    read: among('scheduler:ListScheduleGroups', 'ScheduleGroups', 'Name'),
+    read: readFromList('scheduler:ListScheduleGroups', 'ScheduleGroups', 'Name'),
   },
   'AWS::Scheduler::Schedule': {
-    make: async (site, declared) => {
-      const parameters = { Name: site.generatedName(64), ...declared };
-      const schedule = await site.call('scheduler:CreateSchedule', parameters);
+    make: async (context, declared) => {
+      const parameters = { Name: context.generatedName(64), ...declared };
+      const schedule = await context.call('scheduler:CreateSchedule', parameters);
       return { physicalId: parameters.Name, attributes: { Arn: schedule['ScheduleArn'] ?? null } };
     },
-    read: (ask, { physicalId: Name }, { GroupName }) => ask('scheduler:GetSchedule', { Name, GroupName }),
+    read: (query, { physicalId: Name }, { GroupName }) => query('scheduler:GetSchedule', { Name, GroupName }),
   },
   'AWS::SSM::Document': {
-    make: async (site, declared) => {
+    make: async (context, declared) => {
       const { Content: content, UpdateMethod: _, ...rest } = declared;
-      const parameters = { Name: site.generatedName(128), ...rest, Content: documentText(content) };
-      await site.call('ssm:CreateDocument', { ...parameters, Tags: tagsOf(site, declared['Tags']) });
+      const parameters = { Name: context.generatedName(128), ...rest, Content: documentText(content) };
+      await context.call('ssm:CreateDocument', { ...parameters, Tags: tagsOf(context, declared['Tags']) });
       return { physicalId: parameters.Name, attributes: {} };
     },
-    read: async (ask, { physicalId: Name }) => ({
-      ...members((await ask('ssm:DescribeDocument', { Name }))['Document']),
-      Content: (await ask('ssm:GetDocument', { Name }))['Content'] ?? null,
+    read: async (query, { physicalId: Name }) => ({
+      ...asObject((await query('ssm:DescribeDocument', { Name }))['Document']),
+      Content: (await query('ssm:GetDocument', { Name }))['Content'] ?? null,
     }),
     // This property only controls how CloudFormation updates the document.
     writeOnly: ['UpdateMethod'],
   },
   'AWS::SSM::Association': {
-    make: async (site, declared) => {
-      const targets = items(declared['Targets'])
-        .map(members)
+    make: async (context, declared) => {
+      const targets = asArray(declared['Targets'])
+        .map(asObject)
         .map(({ Key, Values }) => ({ Key, Values }));
-      await site.check('ssm:CreateAssociation', { ...declared, Targets: targets });
-      await site.call('ssm:DescribeDocument', { Name: declared['Name'] });
-      return { physicalId: site.generatedName(36), attributes: {} };
+      await context.check('ssm:CreateAssociation', { ...declared, Targets: targets });
+      await context.call('ssm:DescribeDocument', { Name: declared['Name'] });
+      return { physicalId: context.generatedName(36), attributes: {} };
     },
   },
   'AWS::Backup::BackupVault': {
-    make: async (site, declared) => {
+    make: async (context, declared) => {
       const { LockConfiguration: lock, BackupVaultTags: tags, ...rest } = declared;
-      const parameters = { ...rest, BackupVaultTags: tagMap(site, tags) };
-      const vault = await create(site, 'backup:CreateBackupVault', parameters, { id: 'BackupVaultName' });
+      const parameters = { ...rest, BackupVaultTags: tagMap(context, tags) };
+      const vault = await create(context, 'backup:CreateBackupVault', parameters, { id: 'BackupVaultName' });
       if (lock !== undefined) {
-        const bounds = { BackupVaultName: vault.physicalId, ...members(lock) };
-        await site.call('backup:PutBackupVaultLockConfiguration', bounds);
+        const bounds = { BackupVaultName: vault.physicalId, ...asObject(lock) };
+        await context.call('backup:PutBackupVaultLockConfiguration', bounds);
       }
       return vault;
     },
-    read: async (ask, made, declared) => {
-      const vault = await among('backup:ListBackupVaults', 'BackupVaultList', 'BackupVaultName')(ask, made, declared);
+    read: async (query, made, declared) => {
+      const vault = await readFromList('backup:ListBackupVaults', 'BackupVaultList', 'BackupVaultName')(
+        query,
+        made,
+        declared,
+      );
       return vault && { ...vault, LockConfiguration: vault };
     },
   },
   'AWS::Backup::BackupPlan': {
-    make: async (site, declared) => {
-      const { BackupPlanRule: rules, ...plan } = members(declared['BackupPlan']);
-      const parameters = { BackupPlan: { ...plan, Rules: items(rules).map(members).map(planRule) } };
-      const BackupPlanTags = tagMap(site, undefined);
-      return create(site, 'backup:CreateBackupPlan', { ...parameters, BackupPlanTags }, { id: 'BackupPlanId' });
+    make: async (context, declared) => {
+      const { BackupPlanRule: rules, ...plan } = asObject(declared['BackupPlan']);
+      const parameters = { BackupPlan: { ...plan, Rules: asArray(rules).map(asObject).map(planRule) } };
+      const BackupPlanTags = tagMap(context, undefined);
+      return create(context, 'backup:CreateBackupPlan', { ...parameters, BackupPlanTags }, { id: 'BackupPlanId' });
     },
-    read: async (ask, { physicalId: BackupPlanId }) => {
-      const { Rules: rules = null, ...plan } = members(
-        (await ask('backup:GetBackupPlan', { BackupPlanId }))['BackupPlan'],
+    read: async (query, { physicalId: BackupPlanId }) => {
+      const { Rules: rules = null, ...plan } = asObject(
+        (await query('backup:GetBackupPlan', { BackupPlanId }))['BackupPlan'],
       );
-      const each = items(rules)
-        .map(members)
+      const each = asArray(rules)
+        .map(asObject)
         .map((rule) => ({ ...rule, TargetBackupVault: rule['TargetBackupVaultName'] ?? null }));
       return { BackupPlan: { ...plan, BackupPlanRule: each } };
     },
   },
   'AWS::Backup::BackupSelection': {
-    make: async (site, declared) => {
-      await site.check('backup:CreateBackupSelection', declared);
-      await site.call('backup:GetBackupPlan', { BackupPlanId: declared['BackupPlanId'] });
-      return { physicalId: site.generatedName(36), attributes: {} };
+    make: async (context, declared) => {
+      await context.check('backup:CreateBackupSelection', declared);
+      await context.call('backup:GetBackupPlan', { BackupPlanId: declared['BackupPlanId'] });
+      return { physicalId: context.generatedName(36), attributes: {} };
     },
   },
 };
 
-async function accountId(ask: Ask): Promise<string> {
-  return String((await ask('sts:GetCallerIdentity'))['Account']);
+async function accountId(query: ReadCall): Promise<string> {
+  return String((await query('sts:GetCallerIdentity'))['Account']);
 }
 
 function planRule({ TargetBackupVault: vault, ...rule }: Properties): object {

@@ -1,10 +1,10 @@
 /** The interface for creating and reading back one resource type, and helpers for implementing it. */
 
-import { items, members, type Properties, type TemplateValue } from '../../../operator/assembly.ts';
+import { asArray, asObject, type Properties, type TemplateValue } from '../../../operator/assembly.ts';
 import type { ResourceRegistry } from '../resource-registry.ts';
 
 /** The stack and region of the resource being created, with a client for AWS calls. */
-export interface Site {
+export interface ResourceContext {
   readonly stackName: string;
   readonly id: string;
   readonly account: string;
@@ -25,22 +25,22 @@ export interface Tag {
   readonly Value: string;
 }
 
-export interface Made {
+export interface CreateResult {
   readonly physicalId: string;
   readonly attributes: Properties;
 }
 
 /** A read-only API call in one region. The response may be cached. */
-export type Ask = (operation: string, parameters?: object) => Promise<Properties>;
+export type ReadCall = (operation: string, parameters?: object) => Promise<Properties>;
 
 export interface ResourceHandler {
   /** Creates the resource from fully resolved properties. */
-  make(site: Site, declared: Properties): Promise<Made>;
+  make(context: ResourceContext, declared: Properties): Promise<CreateResult>;
   /**
    * Returns the actual properties under their template names, or undefined if the resource does not exist. Omitted for
    * types that moto lacks.
    */
-  readonly read?: (ask: Ask, made: Made, declared: Properties) => Promise<Properties | undefined>;
+  readonly read?: (query: ReadCall, made: CreateResult, declared: Properties) => Promise<Properties | undefined>;
   /** Set if moto lacks the type and `make` emulates the effects that other resources need. */
   readonly modelled?: true;
   /** Property names, at any depth, that are compared only if moto returns them. */
@@ -49,7 +49,7 @@ export interface ResourceHandler {
    * Lists the names in use. Needed where the create API overwrites an existing resource, which CloudFormation would
    * reject.
    */
-  readonly taken?: (ask: Ask) => Promise<readonly string[]>;
+  readonly taken?: (query: ReadCall) => Promise<readonly string[]>;
 }
 
 export type ResourceHandlers = Readonly<Record<string, ResourceHandler>>;
@@ -58,27 +58,27 @@ export type ResourceHandlers = Readonly<Record<string, ResourceHandler>>;
  * Calls a create operation. `answer` is the path to the resource in the response, and `id` is the name of its ID field.
  */
 export async function create(
-  site: Site,
+  context: ResourceContext,
   operation: string,
   parameters: object,
   { answer, id }: { readonly answer?: string; readonly id: string },
-): Promise<Made> {
-  const whole = await site.call(operation, parameters);
-  const attributes = members(answer === undefined ? whole : at(whole, answer));
+): Promise<CreateResult> {
+  const response = await context.call(operation, parameters);
+  const attributes = asObject(answer === undefined ? response : at(response, answer));
   const physicalId = attributes[id];
   if (typeof physicalId !== 'string') throw new RangeError(`the ${operation} response has no ${id}`);
   return { physicalId, attributes };
 }
 
 /** Returns a `read` function that lists all resources of a type and picks one by its ID field. */
-export function among(operation: string, list: string, key: string): NonNullable<ResourceHandler['read']> {
-  return async (ask, { physicalId }) => found(await ask(operation), list, { [key]: physicalId });
+export function readFromList(operation: string, list: string, key: string): NonNullable<ResourceHandler['read']> {
+  return async (query, { physicalId }) => findInList(await query(operation), list, { [key]: physicalId });
 }
 
 /** Returns the item of a response list whose fields match `wanted`. */
-export function found(answer: Properties, list: string, wanted: Properties): Properties | undefined {
-  return items(at(answer, list))
-    .map(members)
+export function findInList(answer: Properties, list: string, wanted: Properties): Properties | undefined {
+  return asArray(at(answer, list))
+    .map(asObject)
     .find((one) => Object.entries(wanted).every(([key, value]) => String(one[key]) === String(value)));
 }
 
@@ -86,19 +86,19 @@ export function found(answer: Properties, list: string, wanted: Properties): Pro
 export function at(value: TemplateValue | undefined, path: string): TemplateValue | undefined {
   return path.split('.').reduce<TemplateValue | undefined>((inner, key) => {
     if (Array.isArray(inner)) return inner[Number(key)];
-    return members(inner)[key];
+    return asObject(inner)[key];
   }, value);
 }
 
 /** Merges the stack's tags with a resource's tags, which take precedence. */
-export function tagsOf(site: Site, own: TemplateValue | undefined): readonly Tag[] {
-  const given = items(own).map((one) => members(one) as unknown as Tag);
-  return [...given, ...site.tags.filter(({ Key: key }) => !given.some((one) => one.Key === key))];
+export function tagsOf(context: ResourceContext, own: TemplateValue | undefined): readonly Tag[] {
+  const given = asArray(own).map((one) => asObject(one) as unknown as Tag);
+  return [...given, ...context.tags.filter(({ Key: key }) => !given.some((one) => one.Key === key))];
 }
 
 /** Like `tagsOf`, for services that represent tags as a map. */
-export function tagMap(site: Site, own: TemplateValue | undefined): Properties {
-  return { ...Object.fromEntries(site.tags.map(({ Key: key, Value: value }) => [key, value])), ...members(own) };
+export function tagMap(context: ResourceContext, own: TemplateValue | undefined): Properties {
+  return { ...Object.fromEntries(context.tags.map(({ Key: key, Value: value }) => [key, value])), ...asObject(own) };
 }
 
 /** Serializes a JSON document unless it is already a string. */

@@ -1,51 +1,51 @@
 /** Resource handlers for Secrets Manager secrets and KMS keys. */
 
-import { members } from '../../../operator/assembly.ts';
-import { among, create, documentText, type ResourceHandlers, tagsOf } from './resource-handler.ts';
+import { asObject } from '../../../operator/assembly.ts';
+import { create, documentText, type ResourceHandlers, readFromList, tagsOf } from './resource-handler.ts';
 
 export const SECRETS: ResourceHandlers = {
   'AWS::SecretsManager::Secret': {
-    make: async (site, declared) => {
+    make: async (context, declared) => {
       const { ReplicaRegions: replicas, ...rest } = declared;
       const parameters = {
-        Name: site.generatedName(255),
+        Name: context.generatedName(255),
         ...rest,
         AddReplicaRegions: replicas,
-        Tags: tagsOf(site, rest['Tags']),
+        Tags: tagsOf(context, rest['Tags']),
       };
-      const secret = await create(site, 'secretsmanager:CreateSecret', parameters, { id: 'ARN' });
+      const secret = await create(context, 'secretsmanager:CreateSecret', parameters, { id: 'ARN' });
       return { ...secret, attributes: { ...secret.attributes, Id: secret.physicalId } };
     },
-    read: async (ask, { physicalId: SecretId }) => {
-      const secret = await ask('secretsmanager:DescribeSecret', { SecretId });
+    read: async (query, { physicalId: SecretId }) => {
+      const secret = await query('secretsmanager:DescribeSecret', { SecretId });
       return { ...secret, ReplicaRegions: secret['ReplicationStatus'] ?? null };
     },
   },
   'AWS::KMS::Key': {
-    make: async (site, declared) => {
+    make: async (context, declared) => {
       const { KeyPolicy: policy, EnableKeyRotation: rotated, PendingWindowInDays: _, Tags: tags, ...rest } = declared;
       const parameters = {
         ...rest,
         Policy: documentText(policy),
-        Tags: tagsOf(site, tags).map(({ Key, Value }) => ({ TagKey: Key, TagValue: Value })),
+        Tags: tagsOf(context, tags).map(({ Key, Value }) => ({ TagKey: Key, TagValue: Value })),
       };
-      const key = await create(site, 'kms:CreateKey', parameters, { answer: 'KeyMetadata', id: 'KeyId' });
-      if (rotated === true) await site.call('kms:EnableKeyRotation', { KeyId: key.physicalId });
+      const key = await create(context, 'kms:CreateKey', parameters, { answer: 'KeyMetadata', id: 'KeyId' });
+      if (rotated === true) await context.call('kms:EnableKeyRotation', { KeyId: key.physicalId });
       return key;
     },
-    read: async (ask, { physicalId: KeyId }) => ({
-      ...members((await ask('kms:DescribeKey', { KeyId }))['KeyMetadata']),
-      EnableKeyRotation: (await ask('kms:GetKeyRotationStatus', { KeyId }))['KeyRotationEnabled'] ?? null,
-      KeyPolicy: (await ask('kms:GetKeyPolicy', { KeyId, PolicyName: 'default' }))['Policy'] ?? null,
+    read: async (query, { physicalId: KeyId }) => ({
+      ...asObject((await query('kms:DescribeKey', { KeyId }))['KeyMetadata']),
+      EnableKeyRotation: (await query('kms:GetKeyRotationStatus', { KeyId }))['KeyRotationEnabled'] ?? null,
+      KeyPolicy: (await query('kms:GetKeyPolicy', { KeyId, PolicyName: 'default' }))['Policy'] ?? null,
     }),
     // This property is used only when the key is deleted.
     writeOnly: ['PendingWindowInDays'],
   },
   'AWS::KMS::Alias': {
-    make: async (site, declared) => {
-      await site.call('kms:CreateAlias', declared);
+    make: async (context, declared) => {
+      await context.call('kms:CreateAlias', declared);
       return { physicalId: String(declared['AliasName']), attributes: {} };
     },
-    read: among('kms:ListAliases', 'Aliases', 'AliasName'),
+    read: readFromList('kms:ListAliases', 'Aliases', 'AliasName'),
   },
 };

@@ -1,32 +1,39 @@
 /** Resource handlers for security groups and their standalone rules. */
 
-import { items, members, type Properties, type TemplateValue } from '../../../operator/assembly.ts';
+import { asArray, asObject, type Properties, type TemplateValue } from '../../../operator/assembly.ts';
 import { ec2Tags } from './network.ts';
-import { among, at, create, found, type ResourceHandler, type ResourceHandlers } from './resource-handler.ts';
+import {
+  at,
+  create,
+  findInList,
+  type ResourceHandler,
+  type ResourceHandlers,
+  readFromList,
+} from './resource-handler.ts';
 
 export const SECURITY_GROUPS: ResourceHandlers = {
   'AWS::EC2::SecurityGroup': {
-    make: async (site, declared) => {
+    make: async (context, declared) => {
       const { GroupDescription: description, GroupName: name, SecurityGroupEgress: egress, ...rest } = declared;
       const parameters = {
         VpcId: rest['VpcId'],
-        GroupName: name ?? site.generatedName(255),
+        GroupName: name ?? context.generatedName(255),
         Description: description,
-        ...ec2Tags(site, 'security-group', declared),
+        ...ec2Tags(context, 'security-group', declared),
       };
-      const group = await create(site, 'ec2:CreateSecurityGroup', parameters, { id: 'GroupId' });
-      if (items(egress).length > 0) {
+      const group = await create(context, 'ec2:CreateSecurityGroup', parameters, { id: 'GroupId' });
+      if (asArray(egress).length > 0) {
         // A new group allows all egress. CloudFormation revokes that rule if the template declares egress rules.
         const everywhere = { IpProtocol: '-1', IpRanges: [{ CidrIp: '0.0.0.0/0' }] };
         const GroupId = group.physicalId;
-        await site.call('ec2:RevokeSecurityGroupEgress', { GroupId, IpPermissions: [everywhere] });
-        const permissions = items(egress).map((rule) => permission(members(rule), 'Destination'));
-        await site.call('ec2:AuthorizeSecurityGroupEgress', { GroupId, IpPermissions: permissions });
+        await context.call('ec2:RevokeSecurityGroupEgress', { GroupId, IpPermissions: [everywhere] });
+        const permissions = asArray(egress).map((rule) => permission(asObject(rule), 'Destination'));
+        await context.call('ec2:AuthorizeSecurityGroupEgress', { GroupId, IpPermissions: permissions });
       }
       return group;
     },
-    read: async (ask, { physicalId: GroupId }) => {
-      const group = found(await ask('ec2:DescribeSecurityGroups'), 'SecurityGroups', { GroupId });
+    read: async (query, { physicalId: GroupId }) => {
+      const group = findInList(await query('ec2:DescribeSecurityGroups'), 'SecurityGroups', { GroupId });
       return group && { ...group, GroupDescription: group['Description'] ?? null };
     },
     // The actual list also contains standalone rules, which are compared separately.
@@ -40,16 +47,16 @@ type Side = 'Source' | 'Destination';
 
 function rule(direction: 'Ingress' | 'Egress', side: Side): ResourceHandler {
   return {
-    make: async (site, declared) => {
+    make: async (context, declared) => {
       const parameters = { GroupId: declared['GroupId'], IpPermissions: [permission(declared, side)] };
-      const answer = await site.call(`ec2:AuthorizeSecurityGroup${direction}`, parameters);
-      const id = at(answer, 'SecurityGroupRules.0.SecurityGroupRuleId');
+      const response = await context.call(`ec2:AuthorizeSecurityGroup${direction}`, parameters);
+      const id = at(response, 'SecurityGroupRules.0.SecurityGroupRuleId');
       if (typeof id !== 'string') throw new Error('EC2 did not create the rule');
       return { physicalId: id, attributes: { Id: id } };
     },
-    read: async (ask, made) => {
-      const one = await among('ec2:DescribeSecurityGroupRules', 'SecurityGroupRules', 'SecurityGroupRuleId')(
-        ask,
+    read: async (query, made) => {
+      const one = await readFromList('ec2:DescribeSecurityGroupRules', 'SecurityGroupRules', 'SecurityGroupRuleId')(
+        query,
         made,
         {},
       );

@@ -6,8 +6,8 @@
 import { awaitAgreement } from '../../../storage/cassandra/schema-agreement.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import { LoginRefused } from '../connect-fault.ts';
-import { ClusterRefused, gate, isOpen } from '../gate.ts';
-import { locationFaults, nodesWithoutTokens } from '../locations.ts';
+import { ClusterRefused, isConditionMet, waitForCondition } from '../gate.ts';
+import { findLocationErrors, nodesWithoutTokens } from '../locations.ts';
 import {
   describeReplication,
   isReplicated,
@@ -15,21 +15,21 @@ import {
   readReplication,
   replicationText,
 } from '../replication.ts';
-import { KEYSPACES, type Replication, type RingPlan, replicationOf, systemReplication } from '../ring-plan.ts';
-import type { RingSession } from '../ring-session.ts';
-import type { Step, StepParts } from './step.ts';
+import { type ClusterPlan, KEYSPACES, type Replication, replicationOf, systemReplication } from '../ring-plan.ts';
+import type { CqlSession } from '../ring-session.ts';
+import type { InitDeps, Step } from './step.ts';
 
 /** Cassandra creates its default superuser some time after the first node is up. */
 const LOGIN_MS_MAX = 180_000;
 
 /** The suggested fix when a keyspace's replication differs from the plan. */
-export const KEPT_REPLICAS =
+export const REPLICATION_MISMATCH_FIX =
   'init does not change the replication of a cluster that has data: run picl-idp ring add, or configure the actual replication';
 
-type Parts = Pick<StepParts, 'plan' | 'sessions' | 'clock'>;
+type Deps = Pick<InitDeps, 'plan' | 'sessions' | 'clock'>;
 
 /** Runs before any node starts, so that a cluster with data gains no nodes that its replication does not cover. */
-export function replicationUnchangedStep({ plan, sessions }: Parts): Step {
+export function replicationUnchangedStep({ plan, sessions }: Deps): Step {
   return {
     name: 'replication as planned, if the ring is there',
     isDone: async () => {
@@ -37,7 +37,7 @@ export function replicationUnchangedStep({ plan, sessions }: Parts): Step {
         if (error instanceof LoginRefused || error instanceof StoreUnavailable) return undefined;
         throw error;
       });
-      if (session !== undefined) await refuseOtherReplication(session, plan);
+      if (session !== undefined) await assertReplication(session, plan);
       return true;
     },
     run: async () => undefined,
@@ -45,32 +45,33 @@ export function replicationUnchangedStep({ plan, sessions }: Parts): Step {
 }
 
 /** Once all nodes are up, waits until a login works, node locations match the plan and the schema is in agreement. */
-export function asPlannedStep({ plan, sessions, clock }: Parts): Step {
+export function verifyTopologyStep({ plan, sessions, clock }: Deps): Step {
   const nodes = plan.nodes.map(({ address }) => address);
-  const look = async () => {
+  const check = async () => {
     const session = await sessions.asSuperuser();
-    await refuseOtherLocations(session, plan);
+    await assertLocations(session, plan);
     const [tokenless] = await nodesWithoutTokens(session);
     if (tokenless !== undefined) throw new Error(`the node at ${tokenless} owns no tokens`);
-    await refuseOtherReplication(session, plan);
+    await assertReplication(session, plan);
     await awaitAgreement(session, { nodes, ...clock, waitMsMax: 0 });
     return undefined;
   };
   return {
     name: 'data centres and racks as planned, one schema',
-    isDone: () => isOpen(look),
-    run: (onWaiting) => gate({ what: 'verify the cluster topology', msMax: LOGIN_MS_MAX, clock, onWaiting }, look),
+    isDone: () => isConditionMet(check),
+    run: (onWaiting) =>
+      waitForCondition({ what: 'verify the cluster topology', msMax: LOGIN_MS_MAX, clock, onWaiting }, check),
   };
 }
 
-async function refuseOtherLocations(session: RingSession, plan: RingPlan): Promise<void> {
-  const [fault] = await locationFaults(session, plan);
+async function assertLocations(session: CqlSession, plan: ClusterPlan): Promise<void> {
+  const [fault] = await findLocationErrors(session, plan);
   if (fault !== undefined) throw new ClusterRefused(`${fault.what}: ${fault.remedy}`);
 }
 
-async function refuseOtherReplication(session: RingSession, plan: RingPlan): Promise<void> {
-  for (const keyspace of KEYSPACES) await refuseOther(session, keyspace, replicationOf(plan, keyspace));
-  await refuseOther(session, 'system_auth', systemReplication(plan));
+async function assertReplication(session: CqlSession, plan: ClusterPlan): Promise<void> {
+  for (const keyspace of KEYSPACES) await assertKeyspaceReplication(session, keyspace, replicationOf(plan, keyspace));
+  await assertKeyspaceReplication(session, 'system_auth', systemReplication(plan));
 }
 
 /**
@@ -82,10 +83,10 @@ export function keepsReplicas(keyspace: string, found: KeyspaceReplication | und
   return hasRows && found !== undefined && found.strategy !== 'simple';
 }
 
-async function refuseOther(session: RingSession, keyspace: string, wanted: Replication): Promise<void> {
+async function assertKeyspaceReplication(session: CqlSession, keyspace: string, wanted: Replication): Promise<void> {
   const found = await readReplication(session, keyspace);
   if (!keepsReplicas(keyspace, found) || isReplicated(found, wanted)) return;
   throw new ClusterRefused(
-    `keyspace ${keyspace} ${describeReplication(found)}, expected ${replicationText(wanted)}: ${KEPT_REPLICAS}`,
+    `keyspace ${keyspace} ${describeReplication(found)}, expected ${replicationText(wanted)}: ${REPLICATION_MISMATCH_FIX}`,
   );
 }

@@ -4,50 +4,53 @@
  */
 
 import { explain } from '../../explain.ts';
-import { ClusterRefused, gate } from '../gate.ts';
-import { KEYSPACES, type PlannedNode, raiseOrder } from '../ring-plan.ts';
-import type { Step, StepParts } from './step.ts';
+import { ClusterRefused, waitForCondition } from '../gate.ts';
+import { groupByStartOrder, KEYSPACES, type PlannedNode } from '../ring-plan.ts';
+import type { InitDeps, Step } from './step.ts';
 
 /** Booting, attaching the volume and starting Cassandra take minutes, and streaming takes longer. */
-const RAISE_MS_MAX = 20 * 60_000;
+const START_TIMEOUT_MS = 20 * 60_000;
 
 /** Returns one step for each group of nodes that start together. */
-export function raiseSteps(parts: Pick<StepParts, 'plan' | 'hosts' | 'clock'>, atOnce: number): readonly Step[] {
-  const groups = raiseOrder(parts.plan, atOnce);
-  return groups.map((group, index) => raiseStep(group, { ...parts, raised: groups.slice(0, index + 1).flat() }));
+export function startNodeSteps(deps: Pick<InitDeps, 'plan' | 'hosts' | 'clock'>, atOnce: number): readonly Step[] {
+  const groups = groupByStartOrder(deps.plan, atOnce);
+  return groups.map((group, index) => startGroupStep(group, { ...deps, raised: groups.slice(0, index + 1).flat() }));
 }
 
-function raiseStep(
+function startGroupStep(
   group: readonly PlannedNode[],
   {
     plan,
     hosts,
     clock,
     raised,
-  }: Pick<StepParts, 'plan' | 'hosts' | 'clock'> & { readonly raised: readonly PlannedNode[] },
+  }: Pick<InitDeps, 'plan' | 'hosts' | 'clock'> & { readonly raised: readonly PlannedNode[] },
 ): Step {
   const names = group.map(({ name }) => name).join(', ');
   const missing = async () => {
-    const faults = await Promise.all(raised.map((node) => faultOf(node, { hosts, raised })));
+    const faults = await Promise.all(raised.map((node) => findJoinProblem(node, { hosts, raised })));
     return faults.find((fault) => fault !== undefined);
   };
   return {
     name: `raise ${names}`,
     isDone: async () => (await missing()) === undefined,
     run: async (onWaiting) => {
-      const isNew = await isNewRing(group, { plan, hosts });
+      const isNew = await isNewCluster(group, { plan, hosts });
       await Promise.all(group.map((node) => hosts.raise(node)));
       const admitted = new Set<PlannedNode>();
-      await gate({ what: `${names} in the cluster`, msMax: RAISE_MS_MAX, clock, onWaiting }, async () => {
-        const waiting = group.filter((node) => !admitted.has(node));
-        await Promise.all(
-          waiting.map(async (node) => {
-            await admit(node, { isNew, hosts });
-            admitted.add(node);
-          }),
-        );
-        return missing();
-      });
+      await waitForCondition(
+        { what: `${names} in the cluster`, msMax: START_TIMEOUT_MS, clock, onWaiting },
+        async () => {
+          const waiting = group.filter((node) => !admitted.has(node));
+          await Promise.all(
+            waiting.map(async (node) => {
+              await admit(node, { isNew, hosts });
+              admitted.add(node);
+            }),
+          );
+          return missing();
+        },
+      );
     },
   };
 }
@@ -58,7 +61,7 @@ function raiseStep(
  */
 async function admit(
   node: PlannedNode,
-  { isNew, hosts }: { readonly isNew: boolean; readonly hosts: StepParts['hosts'] },
+  { isNew, hosts }: { readonly isNew: boolean; readonly hosts: InitDeps['hosts'] },
 ): Promise<void> {
   const state = await hosts.admit(node, isNew ? 'new' : undefined).catch((cause: unknown) => {
     throw new Error(`${node.name}: ${explain(cause)}`, { cause });
@@ -78,9 +81,9 @@ async function admit(
  * report existing accounts as missing.
  * @throws ClusterRefused if the cluster has data and a node of the group was never a member.
  */
-async function isNewRing(
+async function isNewCluster(
   group: readonly PlannedNode[],
-  { plan, hosts }: Pick<StepParts, 'plan' | 'hosts'>,
+  { plan, hosts }: Pick<InitDeps, 'plan' | 'hosts'>,
 ): Promise<boolean> {
   const statuses = await Promise.all(plan.nodes.map((node) => hosts.ask(node, 'status').catch(() => undefined)));
   const serving = statuses.filter((status) => KEYSPACES.some((name) => status?.keyspaces.includes(name)));
@@ -100,9 +103,9 @@ async function isNewRing(
 }
 
 /** Returns why a node has not joined or does not see the earlier nodes, or undefined if it is ready. */
-async function faultOf(
+async function findJoinProblem(
   { name }: PlannedNode,
-  { hosts, raised }: { hosts: StepParts['hosts']; raised: readonly PlannedNode[] },
+  { hosts, raised }: { hosts: InitDeps['hosts']; raised: readonly PlannedNode[] },
 ): Promise<string | undefined> {
   const node = raised.find((one) => one.name === name);
   if (node === undefined) return undefined;

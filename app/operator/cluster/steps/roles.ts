@@ -2,22 +2,22 @@
 
 import type { RingLogins, RingRole, ServiceRole } from '../logins.ts';
 import { KEYSPACES } from '../ring-plan.ts';
-import type { RingSession } from '../ring-session.ts';
+import type { CqlSession } from '../ring-session.ts';
 import { DEFAULT_SUPERUSER } from '../sessions.ts';
-import type { Step, StepParts } from './step.ts';
+import type { InitDeps, Step } from './step.ts';
 
 /** Each service's permissions on both keyspaces. Only the operator can change the schema. */
-const RIGHTS: Readonly<Record<ServiceRole, readonly string[]>> = {
+const PERMISSIONS: Readonly<Record<ServiceRole, readonly string[]>> = {
   dbwriter: ['MODIFY', 'SELECT'],
   webhead: ['SELECT'],
   tokenserver: ['SELECT'],
 };
-export const SERVICE_ROLES = Object.keys(RIGHTS) as readonly ServiceRole[];
+export const SERVICE_ROLES = Object.keys(PERMISSIONS) as readonly ServiceRole[];
 
-type Parts = Pick<StepParts, 'sessions' | 'logins'>;
+type Deps = Pick<InitDeps, 'sessions' | 'logins'>;
 
 /** Creates the operator role, a superuser that replaces Cassandra's default one. */
-export function operatorStep({ sessions, logins }: Parts): Step {
+export function operatorStep({ sessions, logins }: Deps): Step {
   const { operator } = logins;
   return {
     name: 'role operator',
@@ -30,7 +30,7 @@ export function operatorStep({ sessions, logins }: Parts): Step {
 }
 
 /** Drops the default superuser. Its password is public, and its logins fail while a region is down. */
-export function defaultSuperuserStep({ sessions }: Parts): Step {
+export function defaultSuperuserStep({ sessions }: Deps): Step {
   return {
     name: 'default superuser gone',
     isDone: async () => (await roleStateOf(await sessions.asOperator(), DEFAULT_SUPERUSER)) === undefined,
@@ -39,7 +39,7 @@ export function defaultSuperuserStep({ sessions }: Parts): Step {
 }
 
 /** Creates or updates a service's role with the password from its secret. */
-export function serviceRoleStep(role: ServiceRole, { sessions, logins }: Parts): Step {
+export function serviceRoleStep(role: ServiceRole, { sessions, logins }: Deps): Step {
   const login = logins[role];
   return {
     name: `role ${role}`,
@@ -52,10 +52,10 @@ export function serviceRoleStep(role: ServiceRole, { sessions, logins }: Parts):
 }
 
 /** Grants each service role its required permissions, and revokes all others. */
-export function rightsStep({ sessions, logins }: Parts): Step {
+export function permissionsStep({ sessions, logins }: Deps): Step {
   const differences = async () => {
     const session = await sessions.asOperator();
-    return Promise.all(SERVICE_ROLES.map((role) => rightsDifference(session, { role, name: logins[role].username })));
+    return Promise.all(SERVICE_ROLES.map((role) => diffPermissions(session, { role, name: logins[role].username })));
   };
   return {
     name: 'rights of roles',
@@ -74,36 +74,36 @@ export function rightsStep({ sessions, logins }: Parts): Step {
   };
 }
 
-/** Locks services out of the cluster until `rightsStep` runs again. */
-export async function revokeRights(session: Pick<RingSession, 'change'>, logins: RingLogins): Promise<void> {
+/** Locks services out of the cluster until `permissionsStep` runs again. */
+export async function revokePermissions(session: Pick<CqlSession, 'change'>, logins: RingLogins): Promise<void> {
   for (const role of SERVICE_ROLES)
     for (const keyspace of KEYSPACES)
       await session.change(`REVOKE ALL PERMISSIONS ON KEYSPACE ${keyspace} FROM ${logins[role].username}`);
 }
 
-interface Right {
+interface Permission {
   readonly permission: string;
   /** As Cassandra lists it, for example `<keyspace picl>`. */
   readonly resource: string;
 }
 
-interface RightsDifference {
+interface PermissionsDiff {
   readonly name: string;
-  readonly missing: readonly Right[];
-  readonly excess: readonly Right[];
+  readonly missing: readonly Permission[];
+  readonly excess: readonly Permission[];
 }
 
 /** Returns a service role's missing and excess permissions. */
-export async function rightsDifference(
-  session: Pick<RingSession, 'read'>,
+export async function diffPermissions(
+  session: Pick<CqlSession, 'read'>,
   { role, name }: { role: ServiceRole; name: string },
-): Promise<RightsDifference> {
+): Promise<PermissionsDiff> {
   const rows = await session.read(`LIST ALL PERMISSIONS OF ${name}`);
   const found = rows.map((row) => ({ permission: String(row['permission']), resource: String(row['resource']) }));
   const wanted = KEYSPACES.flatMap((keyspace) =>
-    RIGHTS[role].map((permission) => ({ permission, resource: `<keyspace ${keyspace}>` })),
+    PERMISSIONS[role].map((permission) => ({ permission, resource: `<keyspace ${keyspace}>` })),
   );
-  const lacks = (among: readonly Right[]) => (right: Right) =>
+  const lacks = (among: readonly Permission[]) => (right: Permission) =>
     !among.some(({ permission, resource }) => permission === right.permission && resource === right.resource);
   return { name, missing: wanted.filter(lacks(found)), excess: found.filter(lacks(wanted)) };
 }
@@ -118,7 +118,7 @@ function resourceClause(resource: string): string {
  * Returns the sorted names of unplanned roles. Any of them could have full access, as a superuser or through direct or
  * inherited grants.
  */
-export async function otherRoles(session: Pick<RingSession, 'read'>, logins: RingLogins): Promise<readonly string[]> {
+export async function otherRoles(session: Pick<CqlSession, 'read'>, logins: RingLogins): Promise<readonly string[]> {
   const known = [DEFAULT_SUPERUSER, ...Object.values(logins).map(({ username }) => username)];
   const rows = await session.read('SELECT role FROM system_auth.roles');
   const roles = rows.map(({ role }) => String(role));
@@ -126,7 +126,7 @@ export async function otherRoles(session: Pick<RingSession, 'read'>, logins: Rin
 }
 
 /** Returns the suggested fix for an unplanned role. */
-export function otherRoleRemedy(role: string): string {
+export function unplannedRoleFix(role: string): string {
   return `if it is not intended, run in picl-idp ring cql: DROP ROLE "${role}"`;
 }
 
@@ -135,7 +135,7 @@ interface RoleState {
 }
 
 /** Undefined for a role that does not exist, or may not log in. */
-export async function roleStateOf(session: Pick<RingSession, 'read'>, name: string): Promise<RoleState | undefined> {
+export async function roleStateOf(session: Pick<CqlSession, 'read'>, name: string): Promise<RoleState | undefined> {
   const [row] = await session.read('SELECT is_superuser, can_login FROM system_auth.roles WHERE role = ?', [name]);
   if (row === undefined || row['can_login'] !== true) return undefined;
   return { isSuperuser: row['is_superuser'] === true };
@@ -143,15 +143,15 @@ export async function roleStateOf(session: Pick<RingSession, 'read'>, name: stri
 
 /** Uses a single statement, because Cassandra rejects two password changes within a few seconds. */
 async function setRole(
-  session: RingSession,
-  { logins, role }: { logins: StepParts['logins']; role: RingRole },
+  session: CqlSession,
+  { logins, role }: { logins: InitDeps['logins']; role: RingRole },
 ): Promise<void> {
   const { username, password } = logins[role];
   const [found] = await session.read('SELECT is_superuser FROM system_auth.roles WHERE role = ?', [username]);
   const verb = found === undefined ? 'CREATE ROLE IF NOT EXISTS' : 'ALTER ROLE';
   const isSuperuser = role === 'operator';
   // Cassandra does not let a role set its own superuser status, even to the current value.
-  const standing = found?.['is_superuser'] === isSuperuser ? '' : ` AND SUPERUSER = ${isSuperuser}`;
-  const options = `PASSWORD = '${password}' AND LOGIN = true${standing}`;
+  const superuserClause = found?.['is_superuser'] === isSuperuser ? '' : ` AND SUPERUSER = ${isSuperuser}`;
+  const options = `PASSWORD = '${password}' AND LOGIN = true${superuserClause}`;
   await session.change(`${verb} ${username} WITH ${options}`);
 }

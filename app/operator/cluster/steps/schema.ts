@@ -1,27 +1,27 @@
 /** `cluster init` steps that create the application keyspaces and run the migrations. */
 
-import { type MigrationProgress, migrateRing, pendingSteps } from '../../../storage/cassandra/migrate.ts';
+import { listPendingMigrations, type MigrationProgress, migrateCassandra } from '../../../storage/cassandra/migrate.ts';
 import { awaitAgreement } from '../../../storage/cassandra/schema-agreement.ts';
 import { dataCentresClause, readReplication } from '../replication.ts';
 import { KEYSPACES, replicationOf } from '../ring-plan.ts';
-import type { RingSession } from '../ring-session.ts';
-import type { Step, StepParts } from './step.ts';
+import type { CqlSession } from '../ring-session.ts';
+import type { InitDeps, Step } from './step.ts';
 
-type Parts = Pick<StepParts, 'plan' | 'sessions' | 'clock' | 'runner'>;
+type Deps = Pick<InitDeps, 'plan' | 'sessions' | 'clock' | 'runner'>;
 
 /** Creates the missing keyspaces. An earlier step has verified the replication of existing ones. */
-export function keyspacesStep({ plan, sessions, clock }: Parts): Step {
+export function keyspacesStep({ plan, sessions, clock }: Deps): Step {
   const nodes = plan.nodes.map(({ address }) => address);
-  const lacking = async (session: RingSession) => {
+  const findMissing = async (session: CqlSession) => {
     const found = await Promise.all(KEYSPACES.map((name) => readReplication(session, name)));
     return KEYSPACES.filter((_, index) => found[index] === undefined);
   };
   return {
     name: `keyspaces ${KEYSPACES.join(' and ')}`,
-    isDone: async () => (await lacking(await sessions.asOperator())).length === 0,
+    isDone: async () => (await findMissing(await sessions.asOperator())).length === 0,
     run: async () => {
       const session = await sessions.asOperator();
-      for (const keyspace of await lacking(session)) {
+      for (const keyspace of await findMissing(session)) {
         await awaitAgreement(session, { nodes, ...clock });
         const replication = dataCentresClause(replicationOf(plan, keyspace));
         await session.change(`CREATE KEYSPACE IF NOT EXISTS ${keyspace} WITH replication = ${replication}`);
@@ -31,14 +31,14 @@ export function keyspacesStep({ plan, sessions, clock }: Parts): Step {
   };
 }
 
-export function migrationsStep({ plan, sessions, clock, runner }: Parts): Step {
+export function migrationsStep({ plan, sessions, clock, runner }: Deps): Step {
   const nodes = plan.nodes.map(({ address }) => address);
   return {
     name: 'migrations',
-    isDone: async () => (await pendingSteps(await sessions.asOperator())).length === 0,
+    isDone: async () => (await listPendingMigrations(await sessions.asOperator())).length === 0,
     run: async (onWaiting) => {
       const onProgress = (progress: MigrationProgress) => onWaiting(migrationText(progress));
-      await migrateRing(await sessions.asOperator(), { nodes, ...clock, runner, onProgress });
+      await migrateCassandra(await sessions.asOperator(), { nodes, ...clock, runner, onProgress });
     },
   };
 }

@@ -2,13 +2,13 @@
 
 import type { Clock } from '../gate.ts';
 import type { RingLogins } from '../logins.ts';
-import type { RingHosts } from '../ring-hosts.ts';
-import type { RingPlan } from '../ring-plan.ts';
+import type { ClusterHosts } from '../ring-hosts.ts';
+import type { ClusterPlan } from '../ring-plan.ts';
 import type { Sessions } from '../sessions.ts';
 
-export interface StepParts {
-  readonly plan: RingPlan;
-  readonly hosts: RingHosts;
+export interface InitDeps {
+  readonly plan: ClusterPlan;
+  readonly hosts: ClusterHosts;
   readonly sessions: Sessions;
   readonly logins: RingLogins;
   readonly clock: Clock;

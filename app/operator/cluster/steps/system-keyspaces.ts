@@ -7,14 +7,14 @@ import { awaitAgreement } from '../../../storage/cassandra/schema-agreement.ts';
 import { ClusterRefused } from '../gate.ts';
 import { dataCentresClause, describeReplication, isReplicated, readReplication } from '../replication.ts';
 import { systemReplication } from '../ring-plan.ts';
-import type { RingSession } from '../ring-session.ts';
-import type { Step, StepParts } from './step.ts';
+import type { CqlSession } from '../ring-session.ts';
+import type { InitDeps, Step } from './step.ts';
 
 const LOGINS = 'system_auth';
 const OTHERS = ['system_distributed', 'system_traces'];
 export const SYSTEM_KEYSPACES = [LOGINS, ...OTHERS];
 
-type Parts = Pick<StepParts, 'plan' | 'sessions' | 'clock'>;
+type Deps = Pick<InitDeps, 'plan' | 'sessions' | 'clock'>;
 
 /**
  * Raises the replication of system_auth without locking out the current login.
@@ -24,7 +24,7 @@ type Parts = Pick<StepParts, 'plan' | 'sessions' | 'clock'>;
  * covers every node, and reads all rows at ALL in between to trigger read repair. Every quorum therefore includes a
  * replica with the data. The step is safe to interrupt and to run concurrently.
  */
-export function loginsReplicatedStep({ plan, sessions, clock }: Parts): Step {
+export function loginsReplicatedStep({ plan, sessions, clock }: Deps): Step {
   const wanted = systemReplication(plan);
   const nodes = plan.nodes.map(({ address }) => address);
   return {
@@ -34,7 +34,7 @@ export function loginsReplicatedStep({ plan, sessions, clock }: Parts): Step {
       const session = await sessions.asSuperuser();
       for (;;) {
         const before = describeReplication(await readReplication(session, LOGINS));
-        await readEverywhere(session);
+        await readRepairAuth(session);
         await awaitAgreement(session, { nodes, ...clock });
         const found = await readReplication(session, LOGINS);
         // A concurrent run changed the replication. Start over, so as not to undo it or skip the read repair of its new
@@ -55,10 +55,10 @@ export function loginsReplicatedStep({ plan, sessions, clock }: Parts): Step {
 }
 
 /** Changes the other system keyspaces directly, because they hold nothing of value in a new cluster. */
-export function othersReplicatedStep({ plan, sessions, clock }: Parts): Step {
+export function othersReplicatedStep({ plan, sessions, clock }: Deps): Step {
   const wanted = systemReplication(plan);
   const nodes = plan.nodes.map(({ address }) => address);
-  const lacking = async (session: RingSession) => {
+  const lacking = async (session: CqlSession) => {
     const found = await Promise.all(
       OTHERS.map(async (name) => ({ name, found: await readReplication(session, name) })),
     );
@@ -79,11 +79,11 @@ export function othersReplicatedStep({ plan, sessions, clock }: Parts): Step {
 }
 
 /** The last step: repairs any roles, passwords and permissions that a node missed. */
-export function loginsEverywhereStep({ sessions }: Parts): Step {
+export function loginsEverywhereStep({ sessions }: Deps): Step {
   return {
     name: 'logins on every ring node',
     isDone: async () => {
-      await readEverywhere(await sessions.asOperator());
+      await readRepairAuth(await sessions.asOperator());
       return true;
     },
     run: async () => undefined,
@@ -91,7 +91,7 @@ export function loginsEverywhereStep({ sessions }: Parts): Step {
 }
 
 /** Reads the few dozen rows of system_auth at ALL, so that read repair updates every replica. */
-async function readEverywhere(session: RingSession): Promise<void> {
+async function readRepairAuth(session: CqlSession): Promise<void> {
   const tables = await session.read('SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?', [LOGINS]);
   for (const { table_name: table } of tables) {
     await session.read(`SELECT * FROM ${LOGINS}.${table}`, [], { consistency: 'all' });

@@ -6,7 +6,7 @@ import type { Assignment } from '../../assignment-ports.ts';
 import { textOf } from '../columns.ts';
 import type { Row } from '../ring-client.ts';
 import { assignmentRecord } from './columns.ts';
-import type { NodesRead } from './node-list.ts';
+import type { NodeListSnapshot } from './node-list.ts';
 
 export interface StoredAssignment extends Omit<KnownUser, 'hasNode'> {
   readonly uid: number;
@@ -32,13 +32,13 @@ export function storedAssignment(row: Row | undefined): StoredAssignment | undef
  */
 export function assignmentOf(
   stored: StoredAssignment | undefined,
-  { nodes, removed }: Pick<NodesRead, 'nodes' | 'removed'>,
+  { nodes, removed }: Pick<NodeListSnapshot, 'nodes' | 'removed'>,
 ): Assignment | undefined {
   if (stored === undefined) return undefined;
   const node = nodes.find(({ node: address }) => address === stored.node);
   const { placedAt, isUnassigned, changeId: version, ...user } = stored;
-  const isThere = node === undefined ? !removed.has(stored.node) : placedAt > node.revokedAt;
-  return { ...user, version, hasNode: isThere && !isUnassigned };
+  const isNodeValid = node === undefined ? !removed.has(stored.node) : placedAt > node.revokedAt;
+  return { ...user, version, hasNode: isNodeValid && !isUnassigned };
 }
 
 /** Whether the user has stopped using this uid, so that its data can be purged. */

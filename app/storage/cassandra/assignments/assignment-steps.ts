@@ -2,19 +2,19 @@
 
 import type { AssignmentStore } from '../../assignment-ports.ts';
 import type { StoreContext } from '../step.ts';
-import { createLeftDataSteps } from './left-data-steps.ts';
-import { createMoveSteps } from './move-steps.ts';
+import { createLeftDataOperations } from './left-data-steps.ts';
+import { createMoveOperations } from './move-steps.ts';
 import { createNodeList } from './node-list.ts';
 import { createNodeSlots } from './node-slots.ts';
-import { createNodeSteps } from './node-steps.ts';
+import { createNodeOperations } from './node-steps.ts';
 import { findUser } from './reader.ts';
-import { createUserSteps } from './user-steps.ts';
+import { createUserOperations } from './user-steps.ts';
 
 /**
  * @returns the operations and `giveBack`, which releases the reserved slots and must be called before the client is
  * closed.
  */
-export function createAssignmentSteps(
+export function createAssignmentOperations(
   context: StoreContext,
 ): Omit<AssignmentStore, 'ping' | 'close'> & { giveBack(): Promise<void> } {
   const slots = createNodeSlots(context);
@@ -22,10 +22,10 @@ export function createAssignmentSteps(
   const shared = { ...context, slots, nodesOf };
   return {
     findUser: (user) => findUser(user, { read: context.client.read, nodesOf }),
-    ...createUserSteps(shared),
-    ...createNodeSteps({ ...shared, forgetNodes: forget }),
-    ...createLeftDataSteps(shared),
-    ...createMoveSteps(shared),
+    ...createUserOperations(shared),
+    ...createNodeOperations({ ...shared, forgetNodes: forget }),
+    ...createLeftDataOperations(shared),
+    ...createMoveOperations(shared),
     giveBack: slots.close,
   };
 }

@@ -1,6 +1,6 @@
 /** Column mappings for the assignment and storage node tables. */
 
-import { bigNumber, type Column, flag, number, reads, text, writes, writesParts } from '../mapping.ts';
+import { bigNumber, type Column, flag, number, reads, text, writes, writesPartial } from '../mapping.ts';
 
 /** Number of previous client states to retain. Older ones are dropped. */
 const CLIENT_STATES_MAX = 100;
@@ -34,7 +34,7 @@ export const NODE = {
   revokedAt: number('revoked_at'),
 };
 export const nodeRecord = reads(NODE);
-export const nodeValues = writesParts(NODE);
+export const nodeValues = writesPartial(NODE);
 
 /** Data that a user left on a node. */
 export const LEFT = {

@@ -13,11 +13,11 @@ import { bucketOf, cursorAt, dayOf, readAssignment } from './user-change.ts';
 import type { AssignmentContext } from './user-steps.ts';
 
 const DAYS_MAX = 4000;
-const ROWS_AT_ONCE = 100;
+const PAGE_SIZE = 100;
 /** Days for which a past day's partition may still receive entries, to allow for clock skew. */
 const DAYS_OPEN = 2;
 
-interface DayAsked {
+interface DayQuery {
   readonly day: number;
   readonly after: string;
   readonly end: string;
@@ -28,20 +28,20 @@ export type LeftEntry = Omit<LeftData, 'isNodeDown'> & { readonly node: string }
 
 type Client = AssignmentContext['client'];
 
-export function createLeftDataSteps(context: AssignmentContext): Pick<AssignmentStore, 'leftData' | 'forgetData'> {
+export function createLeftDataOperations(context: AssignmentContext): Pick<AssignmentStore, 'leftData' | 'forgetData'> {
   const { client, nodesOf, now } = context;
 
   /** Returns false if the data is already purged, or if the reassignment that queued it was never applied. */
-  const isThere = async (service: string, { email, uid, node }: LeftEntry): Promise<boolean> => {
+  const needsPurge = async (service: string, { email, uid, node }: LeftEntry): Promise<boolean> => {
     const [known] = await client.read(ASSIGNMENT_STATEMENTS.readNodeUser, userKeys(service, { node, uid }));
     return known !== undefined && hasLeft(await readAssignment(context, { service, email }), uid);
   };
-  const leftOnDay = async (service: string, { day, after, end, rowsMax }: DayAsked) => {
+  const leftOnDay = async (service: string, { day, after, end, rowsMax }: DayQuery) => {
     const found: LeftEntry[] = [];
     for await (const page of pagesOf(client, { service, day, after })) {
       const old = page.filter(({ cursor }) => cursor < end);
-      const areThere = await Promise.all(old.map((entry) => isThere(service, entry)));
-      found.push(...old.filter((_, index) => areThere[index]));
+      const needPurge = await Promise.all(old.map((entry) => needsPurge(service, entry)));
+      found.push(...old.filter((_, index) => needPurge[index]));
       if (found.length >= rowsMax || old.length < page.length)
         return { entries: found.slice(0, rowsMax), isWholeDay: false };
     }
@@ -59,15 +59,15 @@ export function createLeftDataSteps(context: AssignmentContext): Pick<Assignment
       const firstDay = after === '' ? 0 : dayOf(after);
       const data: LeftData[] = [];
       for (const day of await daysOf(client, { service, firstDay })) {
-        const asked = { day, after, end, rowsMax: rowsMax - data.length };
-        const { entries, isWholeDay } = await leftOnDay(service, asked);
+        const query = { day, after, end, rowsMax: rowsMax - data.length };
+        const { entries, isWholeDay } = await leftOnDay(service, query);
         for (const entry of entries) {
-          const place = nodes.find(({ node }) => node === entry.node);
-          data.push({ ...entry, node: place?.node, isNodeDown: place?.down === true });
+          const storageNode = nodes.find(({ node }) => node === entry.node);
+          data.push({ ...entry, node: storageNode?.node, isNodeDown: storageNode?.down === true });
         }
         if (!isWholeDay) break;
-        const isOver = day > firstDay && day < dayOf(cursorAt(now())) - DAYS_OPEN;
-        if (isOver && entries.length === 0) await dropDay(service, day);
+        const isClosed = day > firstDay && day < dayOf(cursorAt(now())) - DAYS_OPEN;
+        if (isClosed && entries.length === 0) await dropDay(service, day);
       }
       return data;
     },
@@ -124,10 +124,10 @@ async function* pagesOf(
 ): AsyncGenerator<readonly LeftEntry[]> {
   let entries: readonly LeftEntry[] = [];
   do {
-    const asked = { service, day, after: entries.at(-1)?.cursor ?? after, rows_max: ROWS_AT_ONCE };
-    entries = (await client.read(ASSIGNMENT_STATEMENTS.readLeftData, asked)).map(leftRecord);
+    const query = { service, day, after: entries.at(-1)?.cursor ?? after, rows_max: PAGE_SIZE };
+    entries = (await client.read(ASSIGNMENT_STATEMENTS.readLeftData, query)).map(leftRecord);
     yield entries;
-  } while (entries.length === ROWS_AT_ONCE);
+  } while (entries.length === PAGE_SIZE);
 }
 
 function userKeys(service: string, { node, uid }: Pick<LeftEntry, 'node' | 'uid'>): NamedValues {

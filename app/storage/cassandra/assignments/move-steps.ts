@@ -9,7 +9,7 @@ import { StoreUnavailable } from '../../errors.ts';
 import { numberOf, textOf } from '../columns.ts';
 import { leftValues } from './columns.ts';
 import { allLeftEntries, type LeftEntry } from './left-data-steps.ts';
-import { directoryOf } from './node-steps.ts';
+import { scanNodeUsers } from './node-steps.ts';
 import { ASSIGNMENT_STATEMENTS } from './statements.ts';
 import { bucketOf, changeAssignment, dayOf, readAssignment, replaceAssignment } from './user-change.ts';
 import type { AssignmentContext } from './user-steps.ts';
@@ -22,11 +22,11 @@ interface DirectoryEntry {
   readonly email: string;
 }
 
-export function createMoveSteps(context: AssignmentContext): MoveSteps {
+export function createMoveOperations(context: AssignmentContext): MoveSteps {
   const { client, nodesOf } = context;
   const entriesOf = async (service: string, node: string): Promise<readonly DirectoryEntry[]> => {
     const entries: DirectoryEntry[] = [];
-    for await (const row of directoryOf(client, { service, node }))
+    for await (const row of scanNodeUsers(client, { service, node }))
       entries.push({ node, uid: numberOf(row, 'uid'), email: textOf(row, 'email') });
     return entries;
   };

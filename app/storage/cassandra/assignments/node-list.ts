@@ -2,14 +2,14 @@
 
 import type { NodeRecord } from '../../assignment-ports.ts';
 import { textOf } from '../columns.ts';
-import type { RingClient, Row } from '../ring-client.ts';
+import type { CassandraClient, Row } from '../ring-client.ts';
 import { nodeRecord } from './columns.ts';
 import { ASSIGNMENT_STATEMENTS } from './statements.ts';
 
-export type RingNodeOfService = Omit<NodeRecord, 'load'>;
+export type ListedStorageNode = Omit<NodeRecord, 'load'>;
 
-export interface NodesRead {
-  readonly nodes: readonly RingNodeOfService[];
+export interface NodeListSnapshot {
+  readonly nodes: readonly ListedStorageNode[];
   /**
    * URLs of removed nodes. A node in neither list was added after this read, or has not yet replicated from another
    * region.
@@ -19,17 +19,17 @@ export interface NodesRead {
   readonly readAt: number;
 }
 
-const FRESH_MS = 2000;
+const CACHE_TTL_MS = 2000;
 
 /** Creates a node list that is cached for two seconds. Concurrent callers share one read. */
-export function createNodeList({ client, now }: { client: Pick<RingClient, 'read'>; now: () => number }): {
-  nodesOf(service: string): Promise<NodesRead>;
+export function createNodeList({ client, now }: { client: Pick<CassandraClient, 'read'>; now: () => number }): {
+  nodesOf(service: string): Promise<NodeListSnapshot>;
   /** Invalidates the cache. Call it after changing a node. */
   forget(): void;
 } {
   /** `freshUntil` uses the monotonic clock, so that setting the system clock back does not extend the TTL. */
-  const lists = new Map<string, { readonly freshUntil: number; readonly read: Promise<NodesRead> }>();
-  const read = async (service: string): Promise<NodesRead> => {
+  const lists = new Map<string, { readonly freshUntil: number; readonly read: Promise<NodeListSnapshot> }>();
+  const read = async (service: string): Promise<NodeListSnapshot> => {
     const readAt = now();
     const rows = await client.read(ASSIGNMENT_STATEMENTS.readNodes, { service });
     const isRemoved = (row: Row) => row['removed'] === true;
@@ -39,9 +39,9 @@ export function createNodeList({ client, now }: { client: Pick<RingClient, 'read
   };
   return {
     nodesOf: (service) => {
-      const known = lists.get(service);
-      if (known !== undefined && performance.now() < known.freshUntil) return known.read;
-      const list = { freshUntil: performance.now() + FRESH_MS, read: read(service) };
+      const cached = lists.get(service);
+      if (cached !== undefined && performance.now() < cached.freshUntil) return cached.read;
+      const list = { freshUntil: performance.now() + CACHE_TTL_MS, read: read(service) };
       lists.set(service, list);
       // Do not cache failures: current callers get the error, and the next caller reads again.
       list.read.catch(() => lists.delete(service));

@@ -5,16 +5,16 @@
 
 import { catchUnavailable } from '../decision.ts';
 import type { StoreContext } from '../step.ts';
-import { type CountedNumber, changeNumber, numberHere } from './numbers.ts';
+import { type CounterState, changeNumber, readLocalCounter } from './numbers.ts';
 
 /**
  * Slots reserved per batch, unless more callers are waiting. If a dbwriter crashes, the node's load is too high by up
  * to this many until the next recount.
  */
-const BORROWED = 50;
+const BATCH_SIZE = 50;
 /** Maximum share of the free slots per batch, so that idle dbwriters do not hold a node's last slots. */
-const BORROWED_PART = 0.05;
-const TAKEN_FRESH_MS = 5000;
+const MAX_BATCH_SHARE = 0.05;
+const LOAD_CACHE_TTL_MS = 5000;
 
 interface ServiceNode {
   readonly service: string;
@@ -26,15 +26,15 @@ export interface NodeSlots {
    * Takes a slot for one user. With `beyond`, it may exceed the node's capacity.
    * @returns a function that returns the slot if it goes unused; undefined if the node is full.
    */
-  take(room: ServiceNode, options: { capacity: number; beyond: boolean }): Promise<ReturnSlot | undefined>;
+  take(serviceNode: ServiceNode, options: { capacity: number; beyond: boolean }): Promise<ReturnSlot | undefined>;
   /** Frees the slot of a user who has left the node. If the write fails, the next recount corrects the load. */
-  release(room: ServiceNode): Promise<void>;
+  release(serviceNode: ServiceNode): Promise<void>;
   /** Sets the number of used slots. This invalidates all reservations, which each dbwriter detects within seconds. */
-  recount(room: ServiceNode, users: number): Promise<void>;
+  recount(serviceNode: ServiceNode, users: number): Promise<void>;
   /** Returns the number of used and reserved slots, from a local read that is cached for a few seconds. */
-  taken(room: ServiceNode): Promise<number>;
+  taken(serviceNode: ServiceNode): Promise<number>;
   /** Like `taken`, but bypasses the cache. */
-  takenNow(room: ServiceNode): Promise<number>;
+  takenNow(serviceNode: ServiceNode): Promise<number>;
   /** Releases all reserved slots. */
   close(): Promise<void>;
 }
@@ -42,8 +42,8 @@ export interface NodeSlots {
 export type ReturnSlot = () => void;
 
 /** The slots that this dbwriter has reserved on one node. */
-interface BorrowedSlots {
-  readonly room: ServiceNode;
+interface SlotPool {
+  readonly serviceNode: ServiceNode;
   left: number;
   /** Returned slots that exceed the node's capacity. They are not available to new users. */
   leftBeyond: number;
@@ -62,10 +62,10 @@ interface BorrowedSlots {
 }
 
 export function createNodeSlots(context: StoreContext): NodeSlots {
-  const purses = new Map<string, BorrowedSlots>();
+  const pools = new Map<string, SlotPool>();
   const nameOf = ({ service, node }: ServiceNode) => `room ${service} ${node}`;
-  const purseOf = (room: ServiceNode): BorrowedSlots => {
-    const id = nameOf(room);
+  const poolOf = (serviceNode: ServiceNode): SlotPool => {
+    const id = nameOf(serviceNode);
     const none = {
       left: 0,
       leftBeyond: 0,
@@ -77,117 +77,118 @@ export function createNodeSlots(context: StoreContext): NodeSlots {
       taken: Promise.resolve(0),
       takenFreshUntil: 0,
     };
-    const purse = purses.get(id) ?? { room, ...none };
-    purses.set(id, purse);
-    return purse;
+    const pool = pools.get(id) ?? { serviceNode, ...none };
+    pools.set(id, pool);
+    return pool;
   };
   /**
    * Discards the reservation after a recount. A recount includes only users, so releasing an older reservation would
    * free slots that are in use.
    */
-  const learn = (purse: BorrowedSlots, { number, recounts }: CountedNumber): number => {
-    if (recounts > purse.recounts) Object.assign(purse, { left: 0, leftBeyond: 0, recounts });
+  const observeCounter = (pool: SlotPool, { number, recounts }: CounterState): number => {
+    if (recounts > pool.recounts) Object.assign(pool, { left: 0, leftBeyond: 0, recounts });
     return number;
   };
-  const change = (purse: BorrowedSlots, next: (taken: number) => number | undefined) =>
-    changeNumber(context, nameOf(purse.room), (counted) => next(learn(purse, counted)));
+  const change = (pool: SlotPool, next: (taken: number) => number | undefined) =>
+    changeNumber(context, nameOf(pool.serviceNode), (counted) => next(observeCounter(pool, counted)));
   /** @returns a function that puts one slot back in the pool, unless a recount has invalidated the reservation. */
-  const giveBackTo = (purse: BorrowedSlots, part: 'left' | 'leftBeyond'): ReturnSlot => {
-    const { recounts } = purse;
+  const giveBackTo = (pool: SlotPool, part: 'left' | 'leftBeyond'): ReturnSlot => {
+    const { recounts } = pool;
     return () => {
-      if (purse.recounts === recounts) purse[part] += 1;
+      if (pool.recounts === recounts) pool[part] += 1;
     };
   };
-  const takenNow = async (purse: BorrowedSlots) => learn(purse, await numberHere(context, nameOf(purse.room)));
+  const takenNow = async (pool: SlotPool) =>
+    observeCounter(pool, await readLocalCounter(context, nameOf(pool.serviceNode)));
 
-  const borrow = async (purse: BorrowedSlots, capacity: number): Promise<boolean> => {
+  const reserve = async (pool: SlotPool, capacity: number): Promise<boolean> => {
     let more = 0;
-    let { recounts } = purse;
-    await change(purse, (taken) => {
-      recounts = purse.recounts;
+    let { recounts } = pool;
+    await change(pool, (taken) => {
+      recounts = pool.recounts;
       const free = capacity - taken;
-      const wanted = Math.max(purse.waiting, Math.min(BORROWED, Math.ceil(free * BORROWED_PART)));
+      const wanted = Math.max(pool.waiting, Math.min(BATCH_SIZE, Math.ceil(free * MAX_BATCH_SHARE)));
       more = Math.max(0, Math.min(free, wanted));
       return more === 0 ? undefined : taken + more;
     });
     // The reservation is invalid if the node was recounted before the response arrived.
-    if (purse.recounts === recounts) purse.left += more;
+    if (pool.recounts === recounts) pool.left += more;
     return more > 0;
   };
   const takeFrom = async (
-    purse: BorrowedSlots,
+    pool: SlotPool,
     { capacity, beyond }: { capacity: number; beyond: boolean },
   ): Promise<ReturnSlot | undefined> => {
-    while (purse.left === 0) {
-      purse.refill ??= borrow(purse, capacity).finally(() => {
-        purse.refill = undefined;
+    while (pool.left === 0) {
+      pool.refill ??= reserve(pool, capacity).finally(() => {
+        pool.refill = undefined;
       });
-      if (await purse.refill) continue;
-      return beyond ? takeBeyond(purse) : undefined;
+      if (await pool.refill) continue;
+      return beyond ? takeOverCapacity(pool) : undefined;
     }
-    purse.left -= 1;
-    return giveBackTo(purse, 'left');
+    pool.left -= 1;
+    return giveBackTo(pool, 'left');
   };
 
-  const takeBeyond = async (purse: BorrowedSlots): Promise<ReturnSlot> => {
-    if (purse.leftBeyond > 0) purse.leftBeyond -= 1;
-    else await change(purse, (taken) => taken + 1);
-    return giveBackTo(purse, 'leftBeyond');
+  const takeOverCapacity = async (pool: SlotPool): Promise<ReturnSlot> => {
+    if (pool.leftBeyond > 0) pool.leftBeyond -= 1;
+    else await change(pool, (taken) => taken + 1);
+    return giveBackTo(pool, 'leftBeyond');
   };
 
-  const releaseGone = async (purse: BorrowedSlots): Promise<void> => {
+  const flushReleases = async (pool: SlotPool): Promise<void> => {
     try {
-      while (purse.gone > 0) {
-        const { gone } = purse;
-        purse.gone = 0;
-        await catchUnavailable(change(purse, (taken) => Math.max(0, taken - gone)));
+      while (pool.gone > 0) {
+        const { gone } = pool;
+        pool.gone = 0;
+        await catchUnavailable(change(pool, (taken) => Math.max(0, taken - gone)));
       }
     } finally {
       // Reset synchronously, so that the next release starts a new write.
-      purse.release = undefined;
+      pool.release = undefined;
     }
   };
 
   return {
-    take: async (room, options) => {
-      const purse = purseOf(room);
-      purse.waiting += 1;
+    take: async (serviceNode, options) => {
+      const pool = poolOf(serviceNode);
+      pool.waiting += 1;
       try {
-        return await takeFrom(purse, options);
+        return await takeFrom(pool, options);
       } finally {
-        purse.waiting -= 1;
+        pool.waiting -= 1;
       }
     },
-    release: (room) => {
-      const purse = purseOf(room);
-      purse.gone += 1;
-      purse.release ??= releaseGone(purse);
-      return purse.release;
+    release: (serviceNode) => {
+      const pool = poolOf(serviceNode);
+      pool.gone += 1;
+      pool.release ??= flushReleases(pool);
+      return pool.release;
     },
-    recount: async (room, users) => {
-      const purse = purseOf(room);
-      const before = await changeNumber(context, nameOf(room), () => users, { isRecount: true });
-      learn(purse, { number: users, recounts: before.recounts + 1 });
-      purse.takenFreshUntil = 0;
+    recount: async (serviceNode, users) => {
+      const pool = poolOf(serviceNode);
+      const before = await changeNumber(context, nameOf(serviceNode), () => users, { isRecount: true });
+      observeCounter(pool, { number: users, recounts: before.recounts + 1 });
+      pool.takenFreshUntil = 0;
     },
-    taken: (room) => {
-      const purse = purseOf(room);
-      if (performance.now() >= purse.takenFreshUntil) {
-        purse.takenFreshUntil = performance.now() + TAKEN_FRESH_MS;
-        purse.taken = takenNow(purse);
+    taken: (serviceNode) => {
+      const pool = poolOf(serviceNode);
+      if (performance.now() >= pool.takenFreshUntil) {
+        pool.takenFreshUntil = performance.now() + LOAD_CACHE_TTL_MS;
+        pool.taken = takenNow(pool);
         // Do not cache failures: current callers get the error, and the next caller reads again.
-        purse.taken.catch(() => {
-          purse.takenFreshUntil = 0;
+        pool.taken.catch(() => {
+          pool.takenFreshUntil = 0;
         });
       }
-      return purse.taken;
+      return pool.taken;
     },
-    takenNow: (room) => takenNow(purseOf(room)),
+    takenNow: (serviceNode) => takenNow(poolOf(serviceNode)),
     close: async () => {
-      const returned = [...purses.values()].map(async (purse) => {
-        const unused = () => purse.left + purse.leftBeyond;
-        if (unused() > 0) await change(purse, (taken) => (unused() > 0 ? Math.max(0, taken - unused()) : undefined));
-        Object.assign(purse, { left: 0, leftBeyond: 0 });
+      const returned = [...pools.values()].map(async (pool) => {
+        const unused = () => pool.left + pool.leftBeyond;
+        if (unused() > 0) await change(pool, (taken) => (unused() > 0 ? Math.max(0, taken - unused()) : undefined));
+        Object.assign(pool, { left: 0, leftBeyond: 0 });
       });
       await Promise.allSettled(returned);
     },

@@ -13,7 +13,7 @@ import { ASSIGNMENT_STATEMENTS } from './statements.ts';
 import { bucketOf, changeAssignment, nextBucket } from './user-change.ts';
 import type { AssignmentContext } from './user-steps.ts';
 
-type NodeSteps = Pick<
+type NodeOperations = Pick<
   AssignmentStore,
   'nodesOf' | 'addNode' | 'updateNode' | 'removeNode' | 'unassignNode' | 'recountNodes'
 >;
@@ -22,9 +22,9 @@ interface NodeContext extends AssignmentContext {
   readonly forgetNodes: () => void;
 }
 
-const ENTRIES_AT_ONCE = 1000;
+const PAGE_SIZE = 1000;
 
-export function createNodeSteps(context: NodeContext): NodeSteps {
+export function createNodeOperations(context: NodeContext): NodeOperations {
   const { client, nodesOf, forgetNodes, slots, now } = context;
   const freshNodesOf = async (service: string) => {
     forgetNodes();
@@ -33,8 +33,12 @@ export function createNodeSteps(context: NodeContext): NodeSteps {
   const isKnown = async (service: string, node: string) =>
     (await freshNodesOf(service)).some((one) => one.node === node);
   /** Writes only the given fields, so that it cannot undo a revocation that has not yet replicated to this region. */
-  const write = async (service: string, place: Pick<NodeRecord, 'node'> & Partial<NodeRecord>, removed?: boolean) => {
-    const values = { service, ...nodeValues(place), removed };
+  const write = async (
+    service: string,
+    storageNode: Pick<NodeRecord, 'node'> & Partial<NodeRecord>,
+    removed?: boolean,
+  ) => {
+    const values = { service, ...nodeValues(storageNode), removed };
     await client.write(ASSIGNMENT_STATEMENTS.writeNode, { ...values, written_at: client.timestamp() });
     forgetNodes();
   };
@@ -42,7 +46,10 @@ export function createNodeSteps(context: NodeContext): NodeSteps {
     nodesOf: async (service) => {
       const nodes = await freshNodesOf(service);
       return Promise.all(
-        nodes.map(async (place) => ({ ...place, load: await slots.takenNow({ service, node: place.node }) })),
+        nodes.map(async (storageNode) => ({
+          ...storageNode,
+          load: await slots.takenNow({ service, node: storageNode.node }),
+        })),
       );
     },
 
@@ -68,8 +75,8 @@ export function createNodeSteps(context: NodeContext): NodeSteps {
 
     unassignNode: async (service, { node, after = '0-0', usersMax }) => {
       const [bucket = 0, lastUid = 0] = after.split('-').map(Number);
-      const asked = { service, node, bucket, after: lastUid, rows_max: usersMax };
-      const rows = await client.read(ASSIGNMENT_STATEMENTS.readNodeUsers, asked);
+      const query = { service, node, bucket, after: lastUid, rows_max: usersMax };
+      const rows = await client.read(ASSIGNMENT_STATEMENTS.readNodeUsers, query);
       let unassigned = 0;
       const unassign = async (row: Row) => {
         const uid = numberOf(row, 'uid');
@@ -92,7 +99,7 @@ export function createNodeSteps(context: NodeContext): NodeSteps {
       const left = only === undefined ? await countLeft(client, service) : undefined;
       for (const node of nodes.filter((one) => only === undefined || one === only)) {
         let users = 0;
-        for await (const _user of directoryOf(client, { service, node })) users += 1;
+        for await (const _user of scanNodeUsers(client, { service, node })) users += 1;
         await slots.recount({ service, node }, Math.max(0, users - (left?.get(node) ?? 0)));
       }
     },
@@ -100,16 +107,16 @@ export function createNodeSteps(context: NodeContext): NodeSteps {
 }
 
 /** Yields a node's rows in `node_users`, one for each uid that has data on the node. */
-export async function* directoryOf(
+export async function* scanNodeUsers(
   client: AssignmentContext['client'],
   { service, node }: { readonly service: string; readonly node: string },
 ): AsyncGenerator<Row> {
   for (let bucket: number | undefined = 0; bucket !== undefined; bucket = nextBucket(bucket)) {
     let rows: readonly Row[] = [];
     do {
-      const asked = { service, node, bucket, after: numberOf(rows.at(-1), 'uid'), rows_max: ENTRIES_AT_ONCE };
-      rows = await client.read(ASSIGNMENT_STATEMENTS.readNodeUsers, asked);
+      const query = { service, node, bucket, after: numberOf(rows.at(-1), 'uid'), rows_max: PAGE_SIZE };
+      rows = await client.read(ASSIGNMENT_STATEMENTS.readNodeUsers, query);
       yield* rows;
-    } while (rows.length === ENTRIES_AT_ONCE);
+    } while (rows.length === PAGE_SIZE);
   }
 }

@@ -13,16 +13,16 @@ const ATTEMPTS_MAX = 20;
 /** The first hex digits of `change_id` hold the recount number, so that one write updates both. */
 const RECOUNTS_DIGITS = 8;
 
-export interface CountedNumber {
+export interface CounterState {
   readonly number: number;
   /** Number of recounts so far. Slots that were reserved before a recount must not be released. */
   readonly recounts: number;
 }
 
 /** Reads a counter in the local region. A counter that was never written is 0. */
-export async function numberHere({ client }: Pick<StoreContext, 'client'>, name: string): Promise<CountedNumber> {
+export async function readLocalCounter({ client }: Pick<StoreContext, 'client'>, name: string): Promise<CounterState> {
   const [row] = await client.read(read, { name });
-  return countedNumber(row);
+  return toCounterState(row);
 }
 
 /**
@@ -35,13 +35,13 @@ export async function numberHere({ client }: Pick<StoreContext, 'client'>, name:
 export async function changeNumber(
   context: StoreContext,
   name: string,
-  next: (before: CountedNumber) => number | undefined,
+  next: (before: CounterState) => number | undefined,
   { isRecount = false } = {},
-): Promise<CountedNumber> {
+): Promise<CounterState> {
   const deadline = deadlineOf(context);
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
     const [row] = await context.client.read(read, { name }, { confirmed: 'serial' });
-    const before = countedNumber(row);
+    const before = toCounterState(row);
     const after = next(before);
     if (after === undefined) return before;
     const recounts = (before.recounts + Number(isRecount)).toString(16).padStart(RECOUNTS_DIGITS, '0');
@@ -61,7 +61,7 @@ export async function changeNumber(
   );
 }
 
-function countedNumber(row: Row | undefined): CountedNumber {
+function toCounterState(row: Row | undefined): CounterState {
   const recounts = Number.parseInt(textOf(row, 'change_id').slice(0, RECOUNTS_DIGITS), 16) || 0;
   return { number: numberOf(row, 'number'), recounts };
 }

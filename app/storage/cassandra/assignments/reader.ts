@@ -2,14 +2,14 @@
 
 import { SERVICE_PATTERNS } from '../../../assignments/services.ts';
 import type { AssignmentReader, FoundUser, ServiceUser } from '../../assignment-ports.ts';
-import type { NamedValues, RingClient, Row } from '../ring-client.ts';
+import type { CassandraClient, NamedValues, Row } from '../ring-client.ts';
 import { assignmentOf, storedAssignment } from './assignment-row.ts';
-import { createNodeList, type NodesRead } from './node-list.ts';
+import { createNodeList, type NodeListSnapshot } from './node-list.ts';
 import { ASSIGNMENT_STATEMENTS } from './statements.ts';
 
 interface UserSources {
   readonly read: (cql: string, keys: NamedValues) => Promise<readonly Row[]>;
-  readonly nodesOf: (service: string) => Promise<NodesRead>;
+  readonly nodesOf: (service: string) => Promise<NodeListSnapshot>;
 }
 
 export async function findUser({ service, email }: ServiceUser, { read, nodesOf }: UserSources): Promise<FoundUser> {
@@ -27,7 +27,7 @@ export function createCassandraAssignmentReader({
   client,
   now,
 }: {
-  client: Pick<RingClient, 'read' | 'close'>;
+  client: Pick<CassandraClient, 'read' | 'close'>;
   now: () => number;
 }): AssignmentReader {
   const { nodesOf } = createNodeList({ client, now });

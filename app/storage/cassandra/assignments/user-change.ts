@@ -17,7 +17,7 @@ const DAY_MS = 86_400_000;
 const MS_DIGITS = 15;
 const BUCKETS = 64;
 /** Maximum attempts when concurrent writers win the race. */
-const CHANGES_MAX = 5;
+const MAX_ATTEMPTS = 5;
 
 export async function readAssignment(
   { client }: Pick<StoreContext, 'client'>,
@@ -56,7 +56,7 @@ export async function changeAssignment(
   user: ServiceUser,
   change: (stored: StoredAssignment) => Omit<StoredAssignment, 'changeId'> | undefined,
 ): Promise<StoredAssignment | undefined> {
-  for (let changes = 0; changes < CHANGES_MAX; changes += 1) {
+  for (let changes = 0; changes < MAX_ATTEMPTS; changes += 1) {
     const stored = await readAssignment(context, user);
     const changed = stored && change(stored);
     if (stored === undefined || changed === undefined) return stored;
@@ -69,7 +69,7 @@ export async function changeAssignment(
     if (leaves) await context.slots.release({ service: user.service, node: stored.node });
     return next;
   }
-  throw new StoreUnavailable(`the user's assignment was modified concurrently ${CHANGES_MAX} times: try again`);
+  throw new StoreUnavailable(`the user's assignment was modified concurrently ${MAX_ATTEMPTS} times: try again`);
 }
 
 /** Queues a user's data for purging. The purge rechecks the assignment before it deletes anything. */

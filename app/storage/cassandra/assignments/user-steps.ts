@@ -8,30 +8,30 @@ import { StoreUnavailable } from '../../errors.ts';
 import { catchUnavailable } from '../decision.ts';
 import type { StoreContext } from '../step.ts';
 import { assignmentOf, hasLeft, type StoredAssignment } from './assignment-row.ts';
-import type { NodesRead, RingNodeOfService } from './node-list.ts';
+import type { ListedStorageNode, NodeListSnapshot } from './node-list.ts';
 import type { NodeSlots, ReturnSlot } from './node-slots.ts';
-import { type CountedNumber, changeNumber } from './numbers.ts';
+import { type CounterState, changeNumber } from './numbers.ts';
 import { findUser } from './reader.ts';
 import { ASSIGNMENT_STATEMENTS } from './statements.ts';
 import { bucketOf, changeAssignment, readAssignment, replaceAssignment, writeLeftData } from './user-change.ts';
 
 /** Number of uids that a dbwriter reserves at a time. Uids that remain when it exits are never used. */
-const UIDS_AT_ONCE = 100;
+const UID_BLOCK_SIZE = 100;
 
 export interface AssignmentContext extends StoreContext {
-  readonly nodesOf: (service: string) => Promise<NodesRead>;
+  readonly nodesOf: (service: string) => Promise<NodeListSnapshot>;
   readonly slots: NodeSlots;
 }
 
-type UserSteps = Pick<
+type UserOperations = Pick<
   AssignmentStore,
   'confirmedUser' | 'raiseUser' | 'assignUser' | 'retireUser' | 'endOlderCredentials' | 'unassignUser'
 >;
 type AssignUser = AssignmentStore['assignUser'];
 
-export function createUserSteps(context: AssignmentContext): UserSteps {
+export function createUserOperations(context: AssignmentContext): UserOperations {
   const { confirmations, nodesOf } = context;
-  const nextUid = createUids(context);
+  const nextUid = createUidAllocator(context);
   /** @returns whether any service knows the user. */
   const inEveryService = async (email: string, change: Parameters<typeof changeAssignment>[2]): Promise<boolean> => {
     let isKnown = false;
@@ -68,17 +68,17 @@ export function createUserSteps(context: AssignmentContext): UserSteps {
     },
 
     unassignUser: async (user) => {
-      const isGone = ({ generation }: StoredAssignment) => generation === RETIRED_GENERATION;
+      const isRetired = ({ generation }: StoredAssignment) => generation === RETIRED_GENERATION;
       const stored = await changeAssignment(context, user, (found) =>
-        found.isUnassigned || isGone(found) ? undefined : { ...found, isUnassigned: true },
+        found.isUnassigned || isRetired(found) ? undefined : { ...found, isUnassigned: true },
       );
-      return stored === undefined || isGone(stored) ? 'unknown-user' : 'unassigned';
+      return stored === undefined || isRetired(stored) ? 'unknown-user' : 'unassigned';
     },
   };
 }
 
 /** Creates a uid allocator. It reserves one block at a time, so that no two dbwriters issue the same uid. */
-function createUids(context: StoreContext): (service: string) => Promise<number> {
+function createUidAllocator(context: StoreContext): (service: string) => Promise<number> {
   const blocks = new Map<string, { readonly uids: number[]; refill: Promise<void> | undefined }>();
   return async (service) => {
     const block = blocks.get(service) ?? { uids: [], refill: undefined };
@@ -87,11 +87,11 @@ function createUids(context: StoreContext): (service: string) => Promise<number>
       const uid = block.uids.pop();
       if (uid !== undefined) return uid;
       const least = leastUid(context.now());
-      const firstAfter = ({ number }: CountedNumber) => Math.max(number + 1, least);
-      block.refill ??= changeNumber(context, `uid ${service}`, (given) => firstAfter(given) + UIDS_AT_ONCE - 1)
+      const firstAfter = ({ number }: CounterState) => Math.max(number + 1, least);
+      block.refill ??= changeNumber(context, `uid ${service}`, (given) => firstAfter(given) + UID_BLOCK_SIZE - 1)
         .then((given) => {
           const first = firstAfter(given);
-          block.uids.push(...Array.from({ length: UIDS_AT_ONCE }, (_, index) => first + UIDS_AT_ONCE - 1 - index));
+          block.uids.push(...Array.from({ length: UID_BLOCK_SIZE }, (_, index) => first + UID_BLOCK_SIZE - 1 - index));
         })
         .finally(() => {
           block.refill = undefined;
@@ -147,11 +147,11 @@ async function assignUser(
 
 /** A node on which a slot was taken. */
 interface TakenNode {
-  readonly place: RingNodeOfService;
+  readonly place: ListedStorageNode;
   readonly giveBack: ReturnSlot;
 }
 
-interface Placing {
+interface Placement {
   readonly stored: StoredAssignment | undefined;
   readonly next: StoredAssignment;
   readonly giveBack: ReturnSlot;
@@ -165,7 +165,7 @@ interface Placing {
 async function assignNode(
   context: AssignmentContext,
   user: ServiceUser,
-  { stored, next, giveBack }: Placing,
+  { stored, next, giveBack }: Placement,
 ): Promise<boolean> {
   const { client } = context;
   const entry = { service: user.service, node: next.node, bucket: bucketOf(next.uid), uid: next.uid };
@@ -202,7 +202,7 @@ async function chooseNode(
     service,
     nodes,
     held,
-  }: { readonly service: string; readonly nodes: readonly RingNodeOfService[]; readonly held: string | undefined },
+  }: { readonly service: string; readonly nodes: readonly ListedStorageNode[]; readonly held: string | undefined },
 ): Promise<TakenNode | undefined> {
   const open = nodes.filter(({ closed, down }) => !closed && !down);
   const used = await Promise.all(
@@ -224,7 +224,7 @@ async function chooseNode(
 
 interface WantedNode {
   readonly service: string;
-  readonly place: RingNodeOfService;
+  readonly place: ListedStorageNode;
   /** The node on which the user already has a slot. */
   readonly held: string | undefined;
   /** Takes the slot even if the node is full. */

@@ -6,15 +6,17 @@
 import { sql } from 'kysely';
 import type { AssignmentStore } from '../../assignment-ports.ts';
 import type { SqlConnection } from '../dialect/dialect.ts';
-import { storeStep } from '../unavailable.ts';
+import { withStoreErrors } from '../unavailable.ts';
 
 /** Marks a row whose data has been purged. */
 const NO_NODE = 0;
 
-export function createLeftDataSteps({ database }: SqlConnection): Pick<AssignmentStore, 'leftData' | 'forgetData'> {
+export function createLeftDataOperations({
+  database,
+}: SqlConnection): Pick<AssignmentStore, 'leftData' | 'forgetData'> {
   return {
     leftData: (service, { leftBefore, after, rowsMax }) =>
-      storeStep(async () => {
+      withStoreErrors(async () => {
         const [replacedAt = 0, uid = 0] = (after ?? '').split('-').map(Number);
         const rows = await database
           .selectFrom('users as u')
@@ -45,7 +47,7 @@ export function createLeftDataSteps({ database }: SqlConnection): Pick<Assignmen
       }),
 
     forgetData: (_service, { uid }) =>
-      storeStep(async () => {
+      withStoreErrors(async () => {
         await database
           .updateTable('users')
           .set({ nodeid: NO_NODE })

@@ -4,17 +4,17 @@
 
 import type { AssignmentStore } from '../../assignment-ports.ts';
 import type { SqlStoreContext } from '../store.ts';
-import { storeStep, transactionsOf } from '../unavailable.ts';
+import { createTransactionRunner, withStoreErrors } from '../unavailable.ts';
 import { findNode, leaveNodes } from './node-choice.ts';
 
 type MoveSteps = Pick<AssignmentStore, 'usersOf' | 'renameUsers' | 'moveNodeUsers'>;
 
-export function createMoveSteps({ connection: { database }, now }: SqlStoreContext): MoveSteps {
-  const inTransaction = transactionsOf(database);
+export function createMoveOperations({ connection: { database }, now }: SqlStoreContext): MoveSteps {
+  const inTransaction = createTransactionRunner(database);
   const idOf = (service: string) => database.selectFrom('services').select('id').where('service', '=', service);
   return {
     usersOf: (service) =>
-      storeStep(async () => {
+      withStoreErrors(async () => {
         const rows = await database
           .selectFrom('users')
           .select('email')

@@ -4,7 +4,7 @@ import { sql, type Transaction } from 'kysely';
 import type { Tables } from '../schema.ts';
 
 /** The share of a node's capacity that is released at a time, so that a new node does not receive all new users. */
-const RELEASED_PART = 0.1;
+const RELEASE_FRACTION = 0.1;
 
 export interface ChosenNode {
   readonly id: number;
@@ -89,14 +89,16 @@ export async function leaveNodes(
 }
 
 /** Returns the number of slots that are released at a time. */
-export function releasedOf(capacity: number): number {
-  return Math.ceil(capacity * RELEASED_PART);
+export function releaseBatchSize(capacity: number): number {
+  return Math.ceil(capacity * RELEASE_FRACTION);
 }
 
 async function releaseCapacity(transaction: Transaction<Tables>, service: string): Promise<void> {
   await transaction
     .updateTable('nodes')
-    .set({ available: sql`min(cast(ceil(capacity * ${sql.lit(RELEASED_PART)}) as integer), capacity - current_load)` })
+    .set({
+      available: sql`min(cast(ceil(capacity * ${sql.lit(RELEASE_FRACTION)}) as integer), capacity - current_load)`,
+    })
     .where('service', 'in', transaction.selectFrom('services').select('id').where('service', '=', service))
     .where('available', '<=', 0)
     .whereRef('capacity', '>', 'current_load')

@@ -3,19 +3,19 @@
 import { sql } from 'kysely';
 import type { AssignmentStore } from '../../assignment-ports.ts';
 import type { SqlStoreContext } from '../store.ts';
-import { storeStep, transactionsOf } from '../unavailable.ts';
-import { findNode, leaveNodes, releasedOf } from './node-choice.ts';
+import { createTransactionRunner, withStoreErrors } from '../unavailable.ts';
+import { findNode, leaveNodes, releaseBatchSize } from './node-choice.ts';
 
-type NodeSteps = Pick<
+type NodeOperations = Pick<
   AssignmentStore,
   'nodesOf' | 'addNode' | 'updateNode' | 'removeNode' | 'unassignNode' | 'recountNodes'
 >;
 
-export function createNodeSteps({ connection: { database }, now }: SqlStoreContext): NodeSteps {
-  const inTransaction = transactionsOf(database);
+export function createNodeOperations({ connection: { database }, now }: SqlStoreContext): NodeOperations {
+  const inTransaction = createTransactionRunner(database);
   return {
     nodesOf: (service) =>
-      storeStep(async () => {
+      withStoreErrors(async () => {
         const rows = await database
           .selectFrom('services as s')
           .innerJoin('nodes as n', 'n.service', 's.id')
@@ -40,7 +40,7 @@ export function createNodeSteps({ connection: { database }, now }: SqlStoreConte
         const unused = { current_load: 0, downed: 0, backoff: 0 };
         await transaction
           .insertInto('nodes')
-          .values({ service: found.id, node, capacity, available: releasedOf(capacity), ...unused })
+          .values({ service: found.id, node, capacity, available: releaseBatchSize(capacity), ...unused })
           .execute();
         return 'added';
       }),

@@ -5,7 +5,7 @@ import { RETIRED_GENERATION } from '../../../assignments/decide-user.ts';
 import type { AssignmentReader, FoundUser, ServiceUser } from '../../assignment-ports.ts';
 import type { SqlConnection } from '../dialect/dialect.ts';
 import type { Database, Tables } from '../schema.ts';
-import { storeStep } from '../unavailable.ts';
+import { withStoreErrors } from '../unavailable.ts';
 
 /** Maximum rows read per user: the current row, and older rows whose client states must be rejected. */
 const ROWS_MAX = 100;
@@ -19,8 +19,8 @@ export function createAssignmentReader(connection: SqlConnection): AssignmentRea
     return foundUser(await prepared([email, service]));
   };
   return {
-    findUser: (user) => storeStep(() => findUser(user)),
-    ping: () => storeStep(async () => void (await findUser({ email: '', service: '' }))),
+    findUser: (user) => withStoreErrors(() => findUser(user)),
+    ping: () => withStoreErrors(async () => void (await findUser({ email: '', service: '' }))),
     close: () => connection.close(),
   };
 }

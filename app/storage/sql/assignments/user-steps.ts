@@ -4,15 +4,15 @@ import { sql, type Transaction } from 'kysely';
 import { RETIRED_GENERATION, type UserClaims } from '../../../assignments/decide-user.ts';
 import { leastUid } from '../../../assignments/least-uid.ts';
 import type { Assignment, AssignmentStore, ServiceUser } from '../../assignment-ports.ts';
-import type { CredentialSteps } from '../../end-credentials.ts';
+import type { CredentialOperations } from '../../end-credentials.ts';
 import type { Tables } from '../schema.ts';
 import type { SqlStoreContext } from '../store.ts';
-import { transactionsOf } from '../unavailable.ts';
-import { createMoveSteps } from './move-steps.ts';
+import { createTransactionRunner } from '../unavailable.ts';
+import { createMoveOperations } from './move-steps.ts';
 import { type ChosenNode, chooseNode, findNode, leaveNodes, takeSlot } from './node-choice.ts';
 import { createAssignmentReader, findUserIn } from './reader.ts';
 
-type UserSteps = Pick<
+type UserOperations = Pick<
   AssignmentStore,
   | 'confirmedUser'
   | 'raiseUser'
@@ -25,11 +25,11 @@ type UserSteps = Pick<
   | 'moveNodeUsers'
 >;
 
-export function createUserSteps(context: SqlStoreContext): UserSteps {
+export function createUserOperations(context: SqlStoreContext): UserOperations {
   const { connection, now } = context;
-  const inTransaction = transactionsOf(connection.database);
+  const inTransaction = createTransactionRunner(connection.database);
   return {
-    ...createMoveSteps(context),
+    ...createMoveOperations(context),
     // A SQL store has one region, so every read is authoritative.
     confirmedUser: createAssignmentReader(connection).findUser,
 
@@ -57,9 +57,9 @@ export function createUserSteps(context: SqlStoreContext): UserSteps {
         return assigned === undefined ? { outcome: 'moved' } : { outcome: 'assigned', user: assigned };
       }),
 
-    retireUser: (email) => inTransaction((transaction) => credentialStepsIn(transaction, now()).retireUser(email)),
+    retireUser: (email) => inTransaction((transaction) => credentialOperationsIn(transaction, now()).retireUser(email)),
     endOlderCredentials: (email, options) =>
-      inTransaction((transaction) => credentialStepsIn(transaction, now()).endOlderCredentials(email, options)),
+      inTransaction((transaction) => credentialOperationsIn(transaction, now()).endOlderCredentials(email, options)),
 
     unassignUser: (user) =>
       inTransaction(async (transaction) => {
@@ -72,7 +72,7 @@ export function createUserSteps(context: SqlStoreContext): UserSteps {
 }
 
 /** Returns the revocation operations, bound to a transaction. @param now epoch ms. */
-export function credentialStepsIn(transaction: Transaction<Tables>, now: number): CredentialSteps {
+export function credentialOperationsIn(transaction: Transaction<Tables>, now: number): CredentialOperations {
   return {
     retireUser: async (email) => {
       const uids = await newestRows(transaction, email);

@@ -20,19 +20,19 @@ import type { SqlConnection } from './dialect.ts';
  * Busy timeouts. The lock holder is a checkpoint, recovery or backup, never another writer. Waiting blocks the event
  * loop.
  */
-const WRITER_BUSY_MS_MAX = 2000;
-const READER_BUSY_MS_MAX = 500;
+const WRITER_BUSY_TIMEOUT_MS = 2000;
+const READER_BUSY_TIMEOUT_MS = 500;
 const STATEMENTS_MAX = 256;
 const CACHE_KIB = 16_384;
 /** The write-ahead log is truncated to this size after a burst. */
-const LOG_BYTES_KEPT = 67_108_864;
+const WAL_SIZE_LIMIT_BYTES = 67_108_864;
 
 /** `SQLITE_CONSTRAINT_PRIMARYKEY` and `SQLITE_CONSTRAINT_UNIQUE`. */
 const UNIQUE_VIOLATIONS = new Set([1555, 2067]);
 
 const SQLITE_BUSY = 5;
 /** `SQLITE_CORRUPT` and `SQLITE_NOTADB`. Other errors, such as a missing permission, say nothing about the data. */
-const DAMAGE_CODES = [11, 26];
+const CORRUPTION_CODES = [11, 26];
 
 /** Another process holds the write lock of a file. */
 export class LockHeld extends Error {
@@ -102,18 +102,18 @@ function readsArrays<Row>(statement: StatementSync): (values: unknown) => Row {
 }
 
 function openForReading(file: string): DatabaseSync {
-  const sqlite = new DatabaseSync(file, { readOnly: true, timeout: READER_BUSY_MS_MAX });
+  const sqlite = new DatabaseSync(file, { readOnly: true, timeout: READER_BUSY_TIMEOUT_MS });
   sqlite.exec(`PRAGMA cache_size = -${CACHE_KIB}`);
   return sqlite;
 }
 
 function openForWriting(file: string): DatabaseSync {
-  const sqlite = new DatabaseSync(file, { timeout: WRITER_BUSY_MS_MAX });
+  const sqlite = new DatabaseSync(file, { timeout: WRITER_BUSY_TIMEOUT_MS });
   try {
     // Under root, SQLite gives its -wal and -shm files the owner of the database.
     handOver(file, ownerOfFolder(dirname(file)));
     // With FULL, an acknowledged write survives a host crash as well as a process crash.
-    sqlite.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA journal_size_limit = ${LOG_BYTES_KEPT};
+    sqlite.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA journal_size_limit = ${WAL_SIZE_LIMIT_BYTES};
       PRAGMA cache_size = -${CACHE_KIB}; PRAGMA foreign_keys = OFF`);
   } catch (error) {
     sqlite.close();
@@ -220,8 +220,8 @@ export function isBusyError(error: unknown): boolean {
   return resultCodeOf(error) === SQLITE_BUSY;
 }
 
-export function isDamageError(error: unknown): boolean {
-  return DAMAGE_CODES.includes(resultCodeOf(error));
+export function isCorruptionError(error: unknown): boolean {
+  return CORRUPTION_CODES.includes(resultCodeOf(error));
 }
 
 /** The primary result code is the low byte of the extended one. */

@@ -5,7 +5,7 @@ import { AccountsError } from '../../../client/errors.ts';
 import { listClients } from './attached-clients.ts';
 import { findFirefox, notifySignedOut, sendPasswordChange } from './firefox.ts';
 import { element, field, newPassword, onPress, onSubmit, Refusal, runAction } from './form.ts';
-import { byPassword } from './locked.ts';
+import { withUnlockEmail } from './locked.ts';
 import { message } from './messages.ts';
 import { runSignIn, type SignedInUser } from './sign-in.ts';
 import { forgetSession, storeSession } from './stored-session.ts';
@@ -26,7 +26,7 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
     },
   });
 
-  const leave = () => {
+  const returnToSignIn = () => {
     // Clear it even if the session came from Firefox, because the tab may have stored an earlier one.
     forgetSession();
     current = undefined;
@@ -38,8 +38,8 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
    * Handles a sign-out or account deletion by the user. Once notified, Firefox ignores this page, so the sign-in form
    * is not offered there.
    */
-  const leaveForGood = (user: SignedInUser, outcome: 'signedOut' | 'destroyed'): string => {
-    leave();
+  const finishSignOut = (user: SignedInUser, outcome: 'signedOut' | 'destroyed'): string => {
+    returnToSignIn();
     if (user.firefox === undefined) return message(outcome);
     notifySignedOut(user, { isDeleted: outcome === 'destroyed' });
     show('signed-out');
@@ -55,8 +55,8 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
     try {
       return await action(current);
     } catch (error) {
-      if (!hasEnded(error)) throw error;
-      leave();
+      if (!isSessionRevoked(error)) throw error;
+      returnToSignIn();
       throw new Refusal(message('sessionEnded'));
     }
   };
@@ -88,7 +88,7 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
     inSession(async (user) => {
       const passwords = { oldPassword: field(fields, 'oldPassword'), newPassword: newPassword(fields) };
       const { email, sessionToken } = user;
-      const session = await byPassword(client, user, () =>
+      const session = await withUnlockEmail(client, user, () =>
         client.changePassword({ email, ...passwords, sessionToken }),
       );
       element<HTMLFormElement>('change').reset();
@@ -110,7 +110,7 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
   onSubmit('delete-stored', (fields) =>
     inSession(async (user) => {
       const credentials = { email: user.email, password: field(fields, 'password') };
-      const { isStoredHere } = await byPassword(client, user, () => client.deleteSyncData(credentials));
+      const { isStoredHere } = await withUnlockEmail(client, user, () => client.deleteSyncData(credentials));
       element<HTMLFormElement>('delete-stored').reset();
       showSyncData({ isStoredHere, collections: {} });
       return message(isStoredHere ? 'storedDeleted' : 'storedElsewhere');
@@ -120,8 +120,8 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
   onSubmit('destroy', (fields) =>
     inSession(async (user) => {
       const credentials = { email: user.email, password: field(fields, 'password') };
-      await byPassword(client, user, () => client.destroyAccount(credentials));
-      return leaveForGood(user, 'destroyed');
+      await withUnlockEmail(client, user, () => client.destroyAccount(credentials));
+      return finishSignOut(user, 'destroyed');
     }),
   );
 
@@ -140,7 +140,7 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
       await (own === undefined
         ? client.destroySession(user.sessionToken)
         : client.endAttachedClient(user.sessionToken, own));
-      return leaveForGood(user, 'signedOut');
+      return finishSignOut(user, 'signedOut');
     }),
   );
 
@@ -150,7 +150,7 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
     if (document.hidden || user === undefined) return;
     const error = await client.sessionStatus(user.sessionToken).catch((reason: unknown) => reason);
     // A password change on this page may have replaced the session meanwhile.
-    if (hasEnded(error) && current === user) void runAction([], () => inSession(() => Promise.reject(error)));
+    if (isSessionRevoked(error) && current === user) void runAction([], () => inSession(() => Promise.reject(error)));
   });
 
   void Promise.all([firefox, signIn.begun]).then(([found]) => {
@@ -165,6 +165,6 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
   });
 }
 
-function hasEnded(error: unknown): boolean {
+function isSessionRevoked(error: unknown): boolean {
   return error instanceof AccountsError && error.is('INVALID_TOKEN');
 }

@@ -1,6 +1,6 @@
 /** Renders the account's devices and other clients with their name, browser and last use. */
 
-import { knownProgram } from '../../../accounts/user-agent.ts';
+import { parseUserAgent } from '../../../accounts/user-agent.ts';
 import type { AttachedClient } from '../../../client/client.ts';
 import { element, runAction } from './form.ts';
 import { message } from './messages.ts';
@@ -9,31 +9,31 @@ const HOUR_MS = 3_600_000;
 const HOURS_A_DAY = 24;
 
 const { lang } = document.documentElement;
-const exactly = new Intl.DateTimeFormat(lang, { dateStyle: 'long', timeStyle: 'short' });
-const roughly = new Intl.RelativeTimeFormat(lang, { numeric: 'auto' });
+const absoluteFormat = new Intl.DateTimeFormat(lang, { dateStyle: 'long', timeStyle: 'short' });
+const relativeFormat = new Intl.RelativeTimeFormat(lang, { numeric: 'auto' });
 
 /** @param signOut signs one client out and returns the message to show */
 export function listClients(
   clients: readonly AttachedClient[],
-  signOut: (one: AttachedClient) => Promise<string>,
+  signOut: (client: AttachedClient) => Promise<string>,
 ): void {
   const here = clients.filter(({ isCurrentSession }) => isCurrentSession);
   const elsewhere = clients.filter(({ isCurrentSession }) => !isCurrentSession);
   element('sign-out-others').hidden = elsewhere.length === 0;
   element('clients').replaceChildren(
-    ...[...here, ...elsewhere].map((one) => {
+    ...[...here, ...elsewhere].map((client) => {
       const item = document.createElement('li');
-      const browser = browserOf(one.userAgent);
+      const browser = browserOf(client.userAgent);
       const title = document.createElement('strong');
-      title.textContent = one.name ?? browser ?? message('aBrowser');
+      title.textContent = client.name ?? browser ?? message('aBrowser');
       const hint = document.createElement('span');
       hint.className = 'hint';
-      if (one.name !== null && browser !== undefined && browser !== one.name) hint.append(browser, ', ');
-      hint.append(one.isCurrentSession ? message('here') : timeAgo(one.lastAccessTime));
-      if (one.lastSyncTime != null) hint.append(`, ${message('lastSync')} `, timeAgo(one.lastSyncTime));
+      if (client.name !== null && browser !== undefined && browser !== client.name) hint.append(browser, ', ');
+      hint.append(client.isCurrentSession ? message('here') : timeAgo(client.lastAccessTime));
+      if (client.lastSyncTime != null) hint.append(`, ${message('lastSync')} `, timeAgo(client.lastSyncTime));
       item.append(title, hint);
-      if (!one.isCurrentSession)
-        item.append(signOutButton(`${title.textContent}, ${hint.textContent}`, () => signOut(one)));
+      if (!client.isCurrentSession)
+        item.append(signOutButton(`${title.textContent}, ${hint.textContent}`, () => signOut(client)));
       return item;
     }),
   );
@@ -41,7 +41,7 @@ export function listClients(
 
 /** Returns a label such as "Firefox on Linux", or whichever part is known. */
 function browserOf(userAgent: string): string | undefined {
-  const { program, system } = knownProgram(userAgent);
+  const { program, system } = parseUserAgent(userAgent);
   return program !== undefined && system !== undefined ? `${program} ${message('on')} ${system}` : (program ?? system);
 }
 
@@ -50,9 +50,11 @@ function timeAgo(ms: number): HTMLTimeElement {
   const hours = Math.max(0, Math.floor((Date.now() - ms) / HOUR_MS));
   const time = document.createElement('time');
   time.dateTime = new Date(ms).toISOString();
-  time.title = exactly.format(ms);
+  time.title = absoluteFormat.format(ms);
   time.textContent =
-    hours < HOURS_A_DAY ? roughly.format(-hours, 'hour') : roughly.format(-Math.round(hours / HOURS_A_DAY), 'day');
+    hours < HOURS_A_DAY
+      ? relativeFormat.format(-hours, 'hour')
+      : relativeFormat.format(-Math.round(hours / HOURS_A_DAY), 'day');
   return time;
 }
 

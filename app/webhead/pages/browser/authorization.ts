@@ -16,11 +16,11 @@ interface Authorization extends AuthorizationParameters {
 }
 
 /** Reads the authorization request from the query. @returns undefined if the page was not opened for an OAuth flow */
-export function authorizationAsked(query: URLSearchParams): Authorization | undefined {
+export function requestedAuthorization(query: URLSearchParams): Authorization | undefined {
   const asked: object = Object.fromEntries(query);
   // An app without a PKCE challenge must get an error. Firefox, identified by `context`, can start its flow later.
-  const isAsked = 'client_id' in asked && ('code_challenge' in asked || !('context' in asked));
-  return isAsked ? (asked as Authorization) : undefined;
+  const isRequested = 'client_id' in asked && ('code_challenge' in asked || !('context' in asked));
+  return isRequested ? (asked as Authorization) : undefined;
 }
 
 interface FirefoxSignIn {
@@ -55,7 +55,7 @@ export async function signInFirefox(
 }
 
 /** @returns the relying service's redirect URL with the authorization code */
-export async function signInElsewhere(
+export async function authorizeRelyingService(
   client: AccountsClient,
   { opened, asked }: { opened: OpenedSession; asked: Authorization },
 ): Promise<string> {

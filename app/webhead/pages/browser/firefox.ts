@@ -1,14 +1,14 @@
 /** The WebChannel commands that the pages send to Firefox or Thunderbird, listed in protocol order. */
 
 import { SYNC_SCOPE, THUNDERBIRD_ID, THUNDERBIRD_SYNC_SCOPE } from '../../../oauth/scopes.ts';
-import { askBrowser, type BrowserAnswer, BrowserRefused, sendToBrowser } from './web-channel.ts';
+import { BrowserRefused, type BrowserResponse, callBrowser, sendToBrowser } from './web-channel.ts';
 
 /** Other browsers never respond. Firefox responds immediately unless the computer is busy. */
-const HELLO_MS_MAX = 15_000;
+const DETECT_TIMEOUT_MS = 15_000;
 /** Firefox may prompt the user before it responds. */
-const QUESTION_MS_MAX = 10 * 60_000;
+const PROMPT_TIMEOUT_MS = 10 * 60_000;
 /** Firefox calls this service and its push service before it responds. */
-const WORK_MS_MAX = 60_000;
+const COMMAND_TIMEOUT_MS = 60_000;
 
 /** The account, as Firefox stores it. */
 export interface BrowserUser {
@@ -33,9 +33,9 @@ export interface Firefox {
 
 /** Detects Firefox. @returns undefined in other browsers, or if Firefox is configured for another accounts service */
 export async function findFirefox(): Promise<Firefox | undefined> {
-  const status = await askBrowser('fxaccounts:fxa_status', {
+  const status = await callBrowser('fxaccounts:fxa_status', {
     data: { service: 'sync', isPairing: false },
-    timeoutMs: HELLO_MS_MAX,
+    timeoutMs: DETECT_TIMEOUT_MS,
   });
   if (status === undefined) return undefined;
   const { signedInUser, clientId, capabilities } = status as {
@@ -60,18 +60,20 @@ export async function findFirefox(): Promise<Firefox | undefined> {
  * @param account omit `uid` for an account that does not exist yet
  */
 export async function mayLink(account: { readonly email: string; readonly uid?: string }): Promise<boolean> {
-  const answer = await askBrowser('fxaccounts:can_link_account', { data: account, timeoutMs: QUESTION_MS_MAX });
-  return answer?.['ok'] !== false;
+  const response = await callBrowser('fxaccounts:can_link_account', { data: account, timeoutMs: PROMPT_TIMEOUT_MS });
+  return response?.['ok'] !== false;
 }
 
 /**
  * Starts a new OAuth flow, because Firefox discards the previous one when it opens another page of this service.
  * @returns the authorization parameters, or undefined on mobile and in versions that cannot start a flow
  */
-export async function beginFlow({ isMobile, syncScope }: Firefox): Promise<BrowserAnswer | undefined> {
+export async function beginFlow({ isMobile, syncScope }: Firefox): Promise<BrowserResponse | undefined> {
   if (isMobile) return undefined;
   const scopes = [syncScope, 'profile'];
-  return askBrowser('fxaccounts:oauth_flow_begin', { data: { scopes }, timeoutMs: WORK_MS_MAX }).catch(() => undefined);
+  return callBrowser('fxaccounts:oauth_flow_begin', { data: { scopes }, timeoutMs: COMMAND_TIMEOUT_MS }).catch(
+    () => undefined,
+  );
 }
 
 /** The Sync engines that were offered to the user, and those that the user declined. */
@@ -86,7 +88,7 @@ export async function sendAccount(
   user: BrowserUser,
   choice: EngineChoice | undefined,
 ): Promise<void> {
-  await give(firefox, 'fxaccounts:login', { ...user, verified: false, services: { sync: choice ?? {} } });
+  await sendCommand(firefox, 'fxaccounts:login', { ...user, verified: false, services: { sync: choice ?? {} } });
 }
 
 /**
@@ -99,7 +101,7 @@ export async function sendCode(
   choice: EngineChoice | undefined,
 ): Promise<void> {
   const { offeredEngines: offeredSyncEngines, declinedEngines: declinedSyncEngines } = choice ?? {};
-  await give(firefox, 'fxaccounts:oauth_login', {
+  await sendCommand(firefox, 'fxaccounts:oauth_login', {
     ...grant,
     action: 'signin',
     ...(choice === undefined ? {} : { offeredSyncEngines, declinedSyncEngines }),
@@ -108,14 +110,14 @@ export async function sendCode(
 
 export async function sendPasswordChange(firefox: Firefox, user: BrowserUser): Promise<void> {
   const { email, uid, sessionToken } = user;
-  await give(firefox, 'fxaccounts:change_password', { email, uid, sessionToken, verified: true });
+  await sendCommand(firefox, 'fxaccounts:change_password', { email, uid, sessionToken, verified: true });
 }
 
 /** @throws BrowserRefused if Firefox returns an error or an expected response times out */
-async function give({ isMobile }: Firefox, command: string, data: object): Promise<void> {
+async function sendCommand({ isMobile }: Firefox, command: string, data: object): Promise<void> {
   if (isMobile) return sendToBrowser(command, data);
-  const answer = await askBrowser(command, { data, timeoutMs: WORK_MS_MAX });
-  if (answer === undefined) throw new BrowserRefused(`${command}: no response`);
+  const response = await callBrowser(command, { data, timeoutMs: COMMAND_TIMEOUT_MS });
+  if (response === undefined) throw new BrowserRefused(`${command}: no response`);
 }
 
 /** Notifies Firefox of a sign-out or account deletion. Firefox then closes the channel and may not respond. */

@@ -7,7 +7,7 @@ import { POLL_EVERY_MS, showMailStatus } from './mail-status.ts';
 import { message } from './messages.ts';
 
 /** Long enough for the mail server to reject the email or time out. */
-const LOOKS_MAX = 45;
+const MAX_POLLS = 45;
 
 export function runForgotPage(client: AccountsClient, query: URLSearchParams): void {
   const given = query.get('email');
@@ -17,7 +17,7 @@ export function runForgotPage(client: AccountsClient, query: URLSearchParams): v
   let newest: string | undefined;
   const watchMail = async (passwordForgotToken: string): Promise<void> => {
     newest = passwordForgotToken;
-    for (let looks = 0; looks < LOOKS_MAX; looks += 1) {
+    for (let polls = 0; polls < MAX_POLLS; polls += 1) {
       await new Promise((resolve) => setTimeout(resolve, POLL_EVERY_MS));
       const status = await client.forgotStatus(passwordForgotToken).catch(() => undefined);
       if (newest !== passwordForgotToken) return;

@@ -9,7 +9,7 @@ import { message } from './messages.ts';
  * Runs a password-authenticated action. If the account is locked, resends the unlock link, because the original email
  * may be old.
  */
-export async function byPassword<Result>(
+export async function withUnlockEmail<Result>(
   client: AccountsClient,
   { email }: { readonly email: string },
   action: () => Promise<Result>,

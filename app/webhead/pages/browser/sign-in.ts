@@ -7,22 +7,22 @@ import { DEVICES_MAX } from '../../../accounts/device-limit.ts';
 import type { AccountsClient, MailStatus } from '../../../client/client.ts';
 import { AccountsError } from '../../../client/errors.ts';
 import {
-  authorizationAsked,
+  authorizeRelyingService,
   type OpenedSession,
   openInFirefox,
-  signInElsewhere,
+  requestedAuthorization,
   signInFirefox,
 } from './authorization.ts';
 import { type BrowserUser, type EngineChoice, type Firefox, findFirefox, mayLink } from './firefox.ts';
 import { element, emailAddress, field, newPassword, onPress, onSubmit, Refusal, runAction } from './form.ts';
-import { byPassword } from './locked.ts';
+import { withUnlockEmail } from './locked.ts';
 import { POLL_EVERY_MS, showMailStatus } from './mail-status.ts';
 import { message } from './messages.ts';
 import { forgetSession, type StoredSession, storedSession, storeSession } from './stored-session.ts';
 import { show } from './views.ts';
 
 /** Stops an abandoned page from polling forever. */
-const LOOKS_MAX = 1800;
+const MAX_POLLS = 1800;
 
 interface SignInOptions {
   readonly query: URLSearchParams;
@@ -37,7 +37,7 @@ export interface SignedInUser extends BrowserUser {
 }
 
 export function runSignIn(client: AccountsClient, { query, firefox, done }: SignInOptions) {
-  const asked = authorizationAsked(query);
+  const asked = requestedAuthorization(query);
   /** Whether Firefox opened the page to sign itself in. */
   const isForFirefox = query.get('context')?.includes('webchannel') === true;
   const isForAccount = !isForFirefox && asked === undefined;
@@ -53,7 +53,7 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
    * @returns the Firefox instance that opened the page to sign in, if any
    * @throws Refusal if Firefox does not respond, which also happens after a sign-out
    */
-  const findAsker = async (): Promise<Firefox | undefined> => {
+  const findRequestingFirefox = async (): Promise<Firefox | undefined> => {
     if (!isForFirefox) return undefined;
     // Probe again only if the first probe succeeded, because a timeout takes seconds.
     const found = (await firefox) && (await findFirefox());
@@ -64,20 +64,20 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
 
   const beginWork = async (): Promise<void> => {
     hasBegun = true;
-    await findAsker();
+    await findRequestingFirefox();
   };
 
   /** Revokes the session if the action fails, so that it does not linger in the user's device list. */
-  const orEnd = async <Result>(session: StoredSession, action: () => Promise<Result>): Promise<Result> => {
+  const revokeOnError = async <Result>(session: StoredSession, action: () => Promise<Result>): Promise<Result> => {
     try {
       return await action();
     } catch (error) {
-      endInBackground(session);
+      revokeInBackground(session);
       throw error;
     }
   };
   /** Not awaited, so that the user sees the error without delay. */
-  const endInBackground = ({ sessionToken }: StoredSession): void =>
+  const revokeInBackground = ({ sessionToken }: StoredSession): void =>
     void client.destroySession(sessionToken).catch(() => undefined);
 
   /** @throws Refusal if the user declines to link this account to the browser */
@@ -88,38 +88,41 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
   const store = (session: StoredSession): void => {
     const before = storedSession();
     // Revoke an earlier session that could not be resumed because the service was unavailable.
-    if (before !== undefined && before.sessionToken !== session.sessionToken) endInBackground(before);
+    if (before !== undefined && before.sessionToken !== session.sessionToken) revokeInBackground(before);
     storeSession(session);
   };
 
-  const goOnOrWait = async (session: Omit<OpenedSession, 'email'>, engines?: EngineChoice): Promise<string> => {
+  const completeOrAwaitVerification = async (
+    session: Omit<OpenedSession, 'email'>,
+    engines?: EngineChoice,
+  ): Promise<string> => {
     if (isForAccount) store(session);
     // Use the account's stored spelling of the address, which is where email is sent.
     const { email, verified, ...mail } = await client.emailStatus(session.sessionToken);
     const opened = { ...session, email };
-    if (verified) return goOn(opened, engines);
+    if (verified) return completeSignIn(opened, engines);
     waiting = { opened, engines };
     element('unconfirmed').textContent = email;
     showMailStatus(mail);
     show('confirming');
-    void waitForProof(waiting);
+    void pollVerification(waiting);
     return '';
   };
 
   /** Polls until the address is verified or the user leaves this step. */
-  const waitForProof = async (wait: NonNullable<typeof waiting>): Promise<void> => {
-    for (let looks = 1; ; looks += 1) {
+  const pollVerification = async (wait: NonNullable<typeof waiting>): Promise<void> => {
+    for (let polls = 1; ; polls += 1) {
       await new Promise((resolve) => setTimeout(resolve, POLL_EVERY_MS));
       const status = await client.emailStatus(wait.opened.sessionToken).catch((error: unknown) => error);
       if (waiting !== wait) return;
       showMailStatus(status as MailStatus);
-      const isProven = (status as { readonly verified?: boolean }).verified === true;
-      const isOver = looks === LOOKS_MAX || (status instanceof AccountsError && status.is('INVALID_TOKEN'));
-      if (!isProven && !isOver) continue;
+      const isVerified = (status as { readonly verified?: boolean }).verified === true;
+      const isOver = polls === MAX_POLLS || (status instanceof AccountsError && status.is('INVALID_TOKEN'));
+      if (!isVerified && !isOver) continue;
       await runAction([], async () => {
         try {
-          if (!isProven) throw new Refusal(message('sessionEnded'));
-          return await goOn(wait.opened, wait.engines);
+          if (!isVerified) throw new Refusal(message('sessionEnded'));
+          return await completeSignIn(wait.opened, wait.engines);
         } catch (error) {
           // Keys can be fetched only once, so a failed sign-in must start over.
           begin();
@@ -130,19 +133,19 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
     }
   };
 
-  const goOn = async (opened: OpenedSession, engines: EngineChoice | undefined): Promise<string> => {
+  const completeSignIn = async (opened: OpenedSession, engines: EngineChoice | undefined): Promise<string> => {
     // Firefox or a relying service may own the session from here on, so switching accounts must not revoke it.
     waiting = undefined;
     const { email, uid, sessionToken } = opened;
-    const requester = await orEnd(opened, findAsker);
+    const requester = await revokeOnError(opened, findRequestingFirefox);
     // Check the device limit here, because Firefox registers its own device and does not report a rejection.
     const devices = requester === undefined ? [] : await client.devices(sessionToken).catch(() => []);
     if (requester !== undefined) {
       const signIn = { firefox: requester, opened, engines };
-      const keys = await orEnd(opened, () => openInFirefox(client, signIn));
+      const keys = await revokeOnError(opened, () => openInFirefox(client, signIn));
       await signInFirefox(client, { ...signIn, keys, asked });
     } else if (asked !== undefined) {
-      location.assign(await orEnd(opened, () => signInElsewhere(client, { opened, asked })));
+      location.assign(await revokeOnError(opened, () => authorizeRelyingService(client, { opened, asked })));
       return message('working');
     }
     await done({ email, uid, sessionToken, firefox: requester });
@@ -154,16 +157,16 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
   onSubmit('sign-in', async (fields) => {
     await beginWork();
     const credentials = { email: emailAddress(fields), password: field(fields, 'password') };
-    const session = await byPassword(client, credentials, () => client.login({ ...credentials, keys }));
-    await orEnd(session, () => checkLink({ email: credentials.email, uid: session.uid }));
-    return goOnOrWait(session);
+    const session = await withUnlockEmail(client, credentials, () => client.login({ ...credentials, keys }));
+    await revokeOnError(session, () => checkLink({ email: credentials.email, uid: session.uid }));
+    return completeOrAwaitVerification(session);
   });
   onSubmit('sign-up', async (fields) => {
     await beginWork();
     const credentials = { email: emailAddress(fields), password: newPassword(fields) };
     await checkLink({ email: credentials.email });
     const session = await client.createAccount({ ...credentials, keys });
-    return goOnOrWait(session, isForFirefox ? chosenEngines(fields) : undefined);
+    return completeOrAwaitVerification(session, isForFirefox ? chosenEngines(fields) : undefined);
   });
 
   onPress('resend', async () => {
@@ -172,7 +175,7 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
     return message(mailFailedAt === undefined ? 'mailSent' : 'mailTriedAgain');
   });
   onPress('leave', async () => {
-    if (waiting !== undefined) endInBackground(waiting.opened);
+    if (waiting !== undefined) revokeInBackground(waiting.opened);
     waiting = undefined;
     if (isForAccount) forgetSession();
     show('signing-in');
@@ -194,11 +197,11 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
   });
 
   /** Resumes the stored session after a page reload. */
-  const goOnWithKept = async (stored: StoredSession): Promise<string> => {
+  const resumeStoredSession = async (stored: StoredSession): Promise<string> => {
     try {
-      const said = await goOnOrWait(stored);
+      const statusText = await completeOrAwaitVerification(stored);
       hasBegun = true;
-      return said;
+      return statusText;
     } catch (error) {
       begin();
       if (!(error instanceof AccountsError && error.is('INVALID_TOKEN'))) throw error;
@@ -211,7 +214,7 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
   return {
     begin,
     /** Resolves once the stored session has been resumed or found invalid. */
-    begun: stored === undefined ? Promise.resolve() : runAction([], () => goOnWithKept(stored)),
+    begun: stored === undefined ? Promise.resolve() : runAction([], () => resumeStoredSession(stored)),
     /**
      * Whether the user started a sign-in or the page was opened for one. Firefox can request one even if it has a
      * session.

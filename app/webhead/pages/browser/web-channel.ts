@@ -12,20 +12,20 @@ export class BrowserRefused extends Error {
   override readonly name = 'BrowserRefused';
 }
 
-export type BrowserAnswer = Readonly<Record<string, unknown>>;
+export type BrowserResponse = Readonly<Record<string, unknown>>;
 
 interface BrowserMessage {
   readonly id?: string;
   readonly message?: {
     /** Firefox for iOS always sends a number. */
     readonly messageId?: string | number;
-    readonly data?: BrowserAnswer & { readonly error?: { readonly message?: string } };
+    readonly data?: BrowserResponse & { readonly error?: { readonly message?: string } };
     /** Set if the browser does not allow this page to use the channel. */
     readonly errno?: number;
   };
 }
 
-let asked = 0;
+let lastMessageId = 0;
 
 /** Sends a message without waiting for a response. */
 export function sendToBrowser(command: string, data: object): void {
@@ -37,39 +37,39 @@ export function sendToBrowser(command: string, data: object): void {
  * @returns undefined on timeout, or if this page may not use the channel
  * @throws BrowserRefused
  */
-export function askBrowser(
+export function callBrowser(
   command: string,
   { data = {}, timeoutMs }: { readonly data?: object; readonly timeoutMs: number },
-): Promise<BrowserAnswer | undefined> {
-  asked += 1;
-  const messageId = String(asked);
+): Promise<BrowserResponse | undefined> {
+  lastMessageId += 1;
+  const messageId = String(lastMessageId);
   return new Promise((resolve, reject) => {
-    const end = () => {
-      removeEventListener(FROM_BROWSER, hear);
+    const cleanUp = () => {
+      removeEventListener(FROM_BROWSER, onMessage);
       clearTimeout(timer);
     };
-    const hear = (event: Event) => {
+    const onMessage = (event: Event) => {
       const { id, message } = detailOf(event);
       const isNoChannel = message?.errno !== undefined;
       if (id !== CHANNEL || !(isNoChannel || String(message?.messageId) === messageId)) return;
-      end();
+      cleanUp();
       const { error, ...data } = message?.data ?? {};
       if (error !== undefined) reject(new BrowserRefused(`${command}: ${error.message}`));
       else resolve(isNoChannel ? undefined : data);
     };
     const timer = setTimeout(() => {
-      end();
+      cleanUp();
       resolve(undefined);
     }, timeoutMs);
-    addEventListener(FROM_BROWSER, hear);
+    addEventListener(FROM_BROWSER, onMessage);
     send({ command, messageId, data });
   });
 }
 
 /** Firefox for iOS expects an object, and all other versions expect a JSON string. */
 function send(message: object): void {
-  const said = { id: CHANNEL, message };
-  const detail = navigator.userAgent.includes('FxiOS') ? said : JSON.stringify(said);
+  const envelope = { id: CHANNEL, message };
+  const detail = navigator.userAgent.includes('FxiOS') ? envelope : JSON.stringify(envelope);
   dispatchEvent(new CustomEvent(TO_BROWSER, { detail }));
 }
 

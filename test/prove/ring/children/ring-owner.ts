@@ -1,9 +1,9 @@
 /** Child process that starts a private two-node cluster, prints its directory, and waits to be killed. */
 
 import { dirname } from 'node:path';
-import { startRing } from '../../../../tools/prove/ring/use-ring.ts';
+import { startTestCluster } from '../../../../tools/prove/ring/use-ring.ts';
 
-const ring = await startRing({ nodesPerRegion: 1, begins: 'bare' });
+const ring = await startTestCluster({ nodesPerRegion: 1, begins: 'bare' });
 // Not `ring.start`, which would wait until they serve.
 for (const node of ring.nodes) await ring.admit(node, 'new');
 console.log(dirname(ring.file));

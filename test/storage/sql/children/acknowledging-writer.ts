@@ -4,7 +4,7 @@
 // durability.system.test.ts and disk-full.test.ts.
 
 import { flushCompileCache } from 'node:module';
-import { accountOf, BIRTH, eventOf, passwordOf, sessionOf } from '../../records.ts';
+import { accountOf, CREATED_AT, eventOf, passwordOf, sessionOf } from '../../records.ts';
 import { openEmbedded } from '../temporary.ts';
 
 const [, , file = '', first = '0'] = process.argv;
@@ -16,9 +16,9 @@ for (let number = Number(first); ; number += 1) {
   const account = accountOf(number);
   try {
     await store.createAccount(account, { replacesUid: undefined, events: [eventOf('verified', account)] });
-    const password = passwordOf(number, BIRTH + 1);
-    await store.setPassword(account, { seenGeneration: BIRTH, password, events: [eventOf('reset', account)] });
-    await store.createSession(sessionOf(number, account, { generation: BIRTH + 1 }), { ...account, events: [] });
+    const password = passwordOf(number, CREATED_AT + 1);
+    await store.setPassword(account, { seenGeneration: CREATED_AT, password, events: [eventOf('reset', account)] });
+    await store.createSession(sessionOf(number, account, { generation: CREATED_AT + 1 }), { ...account, events: [] });
     process.stdout.write(`${number}\n`);
   } catch (error) {
     process.stdout.write(`${error instanceof Error ? error.name : 'unknown'}\n`);

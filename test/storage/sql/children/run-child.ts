@@ -3,7 +3,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 
-const LINES_MS_MAX = 20_000;
+const OUTPUT_TIMEOUT_MS = 20_000;
 
 interface Child {
   readonly process: ChildProcess;
@@ -33,14 +33,14 @@ export function runChild(name: string, parameters: readonly string[], { shell = 
   );
   const lines: string[] = [];
   let rest = '';
-  let complaints = '';
+  let stderr = '';
   child.stdout.setEncoding('utf8').on('data', (text: string) => {
     const parts = (rest + text).split('\n');
     rest = parts.pop() ?? '';
     lines.push(...parts);
   });
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
-    complaints += text;
+    stderr += text;
   });
   const closed = new Promise<void>((resolve) => child.once('close', () => resolve()));
   child.once('close', () => {
@@ -50,9 +50,9 @@ export function runChild(name: string, parameters: readonly string[], { shell = 
     process: child,
     lines,
     until: async (what, holds) => {
-      const deadline = Date.now() + LINES_MS_MAX;
+      const deadline = Date.now() + OUTPUT_TIMEOUT_MS;
       while (!holds(lines)) {
-        if (child.exitCode !== null || Date.now() > deadline) throw new Error(`${name}: no ${what}: ${complaints}`);
+        if (child.exitCode !== null || Date.now() > deadline) throw new Error(`${name}: no ${what}: ${stderr}`);
         await new Promise((resolve) => setTimeout(resolve, 5));
       }
     },
@@ -62,7 +62,7 @@ export function runChild(name: string, parameters: readonly string[], { shell = 
     },
     ended: async () => {
       await closed;
-      if (child.exitCode !== 0) throw new Error(`${name} exited with ${child.exitCode}: ${complaints}`);
+      if (child.exitCode !== 0) throw new Error(`${name} exited with ${child.exitCode}: ${stderr}`);
     },
   };
 }
