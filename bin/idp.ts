@@ -4,9 +4,9 @@
  * @see https://github.com/nodejs/node/issues/54918
  */
 
+import { reportConfigErrors } from '../cli/report-errors.ts';
 import { createTopology } from '../lib/stacks/topology.ts';
 import { loadEnvironments } from '../regions/environments.ts';
-import { reportConfigErrors } from '../tools/report-faults.ts';
 import { synthesize } from './synthesize.ts';
 
 void reportConfigErrors(() => {

@@ -1,7 +1,7 @@
 /** Builds the release, creates a CDK app's stacks, validates them and writes the cloud assembly. */
 
 import { App, Validations } from 'aws-cdk-lib';
-import { buildRelease, type Release } from '../tools/release.ts';
+import { buildRelease, type Release } from '../cli/release/build.ts';
 
 /** @param createStacks adds the stacks to the app. Their instances run `release`. */
 export async function synthesize(createStacks: (app: App, release: Release) => void): Promise<void> {

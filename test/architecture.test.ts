@@ -3,83 +3,120 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
-import { isSourceName } from '../tools/source-files.ts';
+import { isSourceName } from '../cli/source-files.ts';
 import { type Lane, laneOf } from '../tools/test-lanes.ts';
 
 const LINES_MAX = 400;
-const SOURCE_FOLDERS = ['app', 'bench', 'bin', 'lib', 'operator', 'regions', 'tools', 'test'];
+const SOURCE_FOLDERS = ['app', 'bin', 'cli', 'lib', 'regions', 'tools', 'test'];
 
 /** What each room may import beside itself. Platform is everybody's, and knows nobody. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   platform: [],
-  accounts: [],
-  browserid: ['platform/json-depth.ts'],
-  oauth: [],
-  assignments: ['platform/hmac.ts'],
-  storage: ['platform', 'accounts', 'assignments', 'browserid', 'oauth'],
-  mail: ['platform', 'accounts'],
-  keysigner: ['platform', 'accounts', 'browserid', 'oauth'],
-  dbwriter: ['platform', 'accounts', 'assignments', 'browserid', 'oauth', 'storage', 'mail', 'syncstorage/client.ts'],
+  'domain/accounts': [],
+  'domain/browserid': ['platform/json-depth.ts'],
+  'domain/oauth': [],
+  'domain/assignments': ['platform/hmac.ts'],
+  storage: ['platform', 'domain/accounts', 'domain/assignments', 'domain/browserid', 'domain/oauth'],
+  mail: ['platform', 'domain/accounts'],
+  'services/keysigner': ['platform', 'domain/accounts', 'domain/browserid', 'domain/oauth'],
+  'services/dbwriter': [
+    'platform',
+    'domain/accounts',
+    'domain/assignments',
+    'domain/browserid',
+    'domain/oauth',
+    'storage',
+    'mail',
+    'services/syncstorage/client.ts',
+  ],
   // Of load generators it has an assertion that must be right, and the key that anybody can compute.
-  tokenserver: ['platform', 'assignments', 'browserid', 'oauth/scopes.ts', 'storage', 'loadtest/assertion-maker.ts'],
+  'services/tokenserver': [
+    'platform',
+    'domain/assignments',
+    'domain/browserid',
+    'domain/oauth/scopes.ts',
+    'storage',
+    'loadtest/assertion-maker.ts',
+  ],
   // It knows a user by a token alone: no account, and no store but its own.
-  syncstorage: ['platform', 'assignments'],
-  webhead: ['platform', 'accounts', 'browserid', 'oauth', 'storage', 'keysigner/client.ts'],
-  'webhead/pages/browser': [
-    ...['client', 'accounts/email-address.ts', 'accounts/redirect-url.ts', 'accounts/service-errors.ts'],
-    'accounts/device-limit.ts',
-    'accounts/user-agent.ts',
-    'oauth/scopes.ts',
+  'services/syncstorage': ['platform', 'domain/assignments'],
+  'services/webhead': [
+    'platform',
+    'domain/accounts',
+    'domain/browserid',
+    'domain/oauth',
+    'storage',
+    'services/keysigner/client.ts',
+  ],
+  'services/webhead/pages/browser': [
+    ...[
+      'client',
+      'domain/accounts/email-address.ts',
+      'domain/accounts/redirect-url.ts',
+      'domain/accounts/service-errors.ts',
+    ],
+    'domain/accounts/device-limit.ts',
+    'domain/accounts/user-agent.ts',
+    'domain/oauth/scopes.ts',
   ],
   // What runs in browsers: only files without anything of Node's.
   client: [
-    ...['accounts/onepw-namespace.ts', 'accounts/service-errors.ts', 'platform/hawk/normalized.ts'],
-    'oauth/scopes.ts',
+    ...['domain/accounts/onepw-namespace.ts', 'domain/accounts/service-errors.ts', 'platform/hawk/normalized.ts'],
+    'domain/oauth/scopes.ts',
   ],
   // It runs beside a dbwriter, with its settings and keyring.
   'loadtest/store': [
-    ...['platform', 'accounts', 'storage', 'loadtest/seeded-accounts.ts', 'operator/operators-file.ts'],
-    ...['dbwriter/config.ts', 'dbwriter/keyring.ts', 'dbwriter/commands/account-secrets.ts'],
+    ...['platform', 'domain/accounts', 'storage', 'loadtest/seeded-accounts.ts', 'cli/operators-file.ts'],
+    ...['services/dbwriter/config.ts', 'services/dbwriter/keyring.ts', 'services/dbwriter/commands/account-secrets.ts'],
   ],
-  'log-agent': ['platform'],
-  'log-router': ['platform'],
-  'log-search': ['platform', 'operator/options.ts'],
+  'host/log-agent': ['platform'],
+  'services/log-router': ['platform'],
+  'cli/log-search': ['platform', 'cli/options.ts'],
   box: [
-    ...['platform', 'keysigner/key-set.ts', 'dbwriter/keyring.ts', 'storage', 'oauth/clients.ts'],
-    ...['operator/operators-file.ts', 'operator/firefox/preferences.ts'],
-    ...['assignments/services.ts', 'assignments/signing-secret.ts'],
+    ...[
+      'platform',
+      'services/keysigner/key-set.ts',
+      'services/dbwriter/keyring.ts',
+      'storage',
+      'domain/oauth/clients.ts',
+    ],
+    ...['cli/operators-file.ts', 'cli/firefox/preferences.ts'],
+    ...['domain/assignments/services.ts', 'domain/assignments/signing-secret.ts'],
     // Whether the operator has added storage nodes.
-    'assignments/node-secrets.ts',
+    'domain/assignments/node-secrets.ts',
     'mail/smtp-login.ts',
     // It checks at start that the keyring opens the accounts.
-    ...['accounts/sealing.ts', 'dbwriter/commands/account-secrets.ts'],
+    ...['domain/accounts/sealing.ts', 'services/dbwriter/commands/account-secrets.ts'],
     // Of a ring of its own, which it configures and brings up as a ring of servers is.
-    ...['cassandra-node/configuration', 'cassandra-node/commands/table.ts', 'cassandra-node/management/client.ts'],
-    ...['operator/cluster', 'operator/keys/ring-certificates.ts'],
+    ...['cassandra/node/configuration', 'cassandra/node/commands/table.ts', 'cassandra/node/management/client.ts'],
+    ...['cassandra/admin', 'cli/keys/certificates.ts'],
     // It takes up new secrets of nodes as the command does that makes them.
-    'operator/assignments/rotation.ts',
+    'cli/assignments/rotation.ts',
     // It completes a restore that was interrupted.
-    'operator/backup/replacing.ts',
+    'cli/backup/replacing.ts',
     // It starts the storage service where people were told that it is.
-    'syncstorage/store/addresses.ts',
+    'services/syncstorage/store/addresses.ts',
     // It moves users to a new URL, in the store that the dbwriter will open.
-    ...['assignments/account-users.ts', 'dbwriter/config.ts'],
+    ...['domain/assignments/account-users.ts', 'services/dbwriter/config.ts'],
   ],
-  loadtest: ['platform', 'browserid', 'client', 'oauth/scopes.ts', 'accounts/verifier.ts'],
-  machine: ['platform', 'log-agent'],
-  'cassandra-node': ['platform', 'machine'],
-  operator: [
-    ...['platform', 'keysigner/key-set.ts', 'storage', 'assignments', 'log-search/command.ts'],
+  loadtest: ['platform', 'domain/browserid', 'client', 'domain/oauth/scopes.ts', 'domain/accounts/verifier.ts'],
+  'host/boot': ['platform', 'host/log-agent'],
+  'cassandra/node': ['platform', 'host/boot'],
+  'cassandra/admin': [
+    ...['platform', 'storage', 'cli/explain.ts'],
     // What it may ask a ring node.
-    'cassandra-node/commands/table.ts',
-    'cassandra-node/configuration/admit.ts',
-    'cassandra-node/configuration/joining.ts',
+    'cassandra/node/commands/table.ts',
+    'cassandra/node/configuration/admit.ts',
+    'cassandra/node/configuration/joining.ts',
+  ],
+  cli: [
+    ...['platform', 'services/keysigner/key-set.ts', 'storage', 'domain/assignments'],
     // It makes users who exist in a load test only.
     'loadtest',
     // It restores accounts only where the keys that sealed them are, too.
-    ...['dbwriter/keyring.ts', 'dbwriter/commands/account-secrets.ts', 'accounts/sealing.ts'],
+    ...['services/dbwriter/keyring.ts', 'services/dbwriter/commands/account-secrets.ts', 'domain/accounts/sealing.ts'],
     // It restores the file of the storage service.
-    ...['syncstorage/store/database.ts', 'syncstorage/times.ts'],
+    ...['services/syncstorage/store/database.ts', 'services/syncstorage/times.ts'],
   ],
 };
 
@@ -87,10 +124,10 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 const TOPOLOGY_MAY_IMPORT: Readonly<Record<string, RegExp>> = {
   // Commands of whoever deploys. `app/` knows none of them, so that no image depends on a size in `regions/`. Of `lib/` they have what is
   // data, and needs no CDK.
-  operator: /^(app|operator|regions)\/|^lib\/(names|ports|cassandra\/ring-plan|secrets\/declarations)\.ts$/,
+  cli: /^(app|cli|lib|regions)\//,
   regions: /^regions\//,
   lib: /^(lib|regions)\/|^app\/(([a-z-]+\/)+config|platform\/log-fields)\.ts$/,
-  bin: /^(bin|lib|regions)\/|^tools\/(release|report-faults)\.ts$/,
+  bin: /^(bin|lib|regions)\/|^cli\/(release\/build|report-errors)\.ts$/,
 };
 
 /** Read by people who write clients of their own, whoever imports it here. */
@@ -107,8 +144,8 @@ const NEEDS_MORE: Readonly<Record<string, readonly Lane[]>> = {
   'test/support/browser.ts': ['system'],
   'test/support/firefox.ts': ['system'],
   'tools/moto/moto.ts': ['system', 'rehearsal'],
-  'test/support/ring/describe-ring.ts': ['ring'],
-  'tools/prove/ring/use-ring.ts': ['ring'],
+  'test/support/cassandra/describe-ring.ts': ['ring'],
+  'tools/prove/cluster/use-cluster.ts': ['ring'],
 };
 
 interface SourceFile {
@@ -143,7 +180,7 @@ describe('the rooms of app/', () => {
   });
 
   test('the domain imports no package that does I/O', () => {
-    const domain = appFiles.filter(({ path }) => /^app\/(accounts|assignments|browserid|oauth)\//.test(path));
+    const domain = appFiles.filter(({ path }) => /^app\/domain\//.test(path));
     const allowed = ['node:crypto', 'node:util', 'node:buffer', 'node:punycode', 'zod', 'negotiator', 'lru-cache'];
     expect(domain.length).toBeGreaterThan(0);
     const others = domain.flatMap(({ packages }) => packages).filter((name) => !allowed.includes(name));
@@ -159,7 +196,7 @@ describe('the rooms of app/', () => {
   });
 
   test('what browsers run imports nothing of Node', () => {
-    const roots = appFiles.filter(({ path }) => /^app\/(client|webhead\/pages\/browser)\//.test(path));
+    const roots = appFiles.filter(({ path }) => /^app\/(client|services\/webhead\/pages\/browser)\//.test(path));
     expect(roots.length).toBeGreaterThan(0);
     const reached = new Set(roots.map(({ path }) => path));
     for (const path of reached) for (const imported of sourceAt(path)?.imports ?? []) reached.add(imported);
@@ -186,8 +223,8 @@ describe('the folders of the topology', () => {
 
 test('tools, the proofs and their ring among them, import neither tests nor benchmarks, which import them', () => {
   const upward = sources
-    .filter(({ path }) => path.startsWith('tools/'))
-    .filter(({ imports }) => imports.some((used) => /^(bench|test)\//.test(used)));
+    .filter(({ path }) => path.startsWith('tools/') && !path.startsWith('tools/bench/'))
+    .filter(({ imports }) => imports.some((used) => /^(tools\/bench|test)\//.test(used)));
   expect(upward.map(({ path }) => path)).toEqual([]);
 });
 
@@ -234,9 +271,8 @@ describe('every file', () => {
 });
 
 function roomOf(path: string): string {
-  if (path.startsWith('app/webhead/pages/browser/')) return 'webhead/pages/browser';
-  if (path.startsWith('app/loadtest/store/')) return 'loadtest/store';
-  return path.split('/')[1] ?? '';
+  const matches = Object.keys(MAY_IMPORT).filter((name) => isWithin(path, `app/${name}`));
+  return matches.sort().at(-1) ?? dirname(path);
 }
 
 /** Whether a file is the allowed one, or lies in the allowed folder. */

@@ -4,10 +4,10 @@
  */
 
 import { readFileSync, writeFileSync } from 'node:fs';
+import { reportConfigErrors } from '../cli/report-errors.ts';
+import { synthesizeNow } from '../cli/topology/synthesize-now.ts';
+import { generateDocuments } from './docs/documents.ts';
 import { regionFailuresPage } from './prove/cases-page.ts';
-import { reportConfigErrors } from './report-faults.ts';
-import { generateDocuments } from './topology/documents.ts';
-import { synthesizeNow } from './topology/synthesize-now.ts';
 
 await reportConfigErrors(async () => {
   const documents = {

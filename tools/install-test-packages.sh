@@ -14,7 +14,7 @@ packages=(
   xfsprogs # volume tests create a real file system
   openssl # instances generate their own certificates
   systemd # the units of a release are verified by systemd-analyze
-  # Additional packages for rehearsals (see tools/rehearse/host-needs.ts):
+  # Additional packages for rehearsals (see tools/rehearse/host-requirements.ts):
   debian-archive-keyring # verifies the base images' packages
   haproxy # emulates load balancers
   mmdebstrap # builds the base images' root file systems

@@ -3,8 +3,8 @@
 import { access, constants, readFile, stat, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { Command, Option } from 'commander';
-import { explain } from '../app/operator/explain.ts';
-import { integerUpTo, serviceUrlOf } from '../app/operator/options.ts';
+import { explain } from '../app/cli/explain.ts';
+import { integerUpTo, serviceUrlOf } from '../app/cli/options.ts';
 import { escapeForTerminal } from '../app/platform/terminal-text.ts';
 import { decodeText, parseTypedJson } from '../app/platform/typed-json.ts';
 import { withRunContext } from './loadtest/context.ts';

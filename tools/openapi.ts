@@ -4,10 +4,10 @@
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { tokenServerDocument } from '../app/tokenserver/openapi.ts';
-import { openApiDocument } from '../app/webhead/openapi.ts';
-import { allRoutes } from '../app/webhead/routes/all.ts';
-import type { WebheadService } from '../app/webhead/service.ts';
+import { tokenServerDocument } from '../app/services/tokenserver/openapi.ts';
+import { openApiDocument } from '../app/services/webhead/openapi.ts';
+import { allRoutes } from '../app/services/webhead/routes/all.ts';
+import type { WebheadService } from '../app/services/webhead/service.ts';
 
 const FOLDER = join(import.meta.dirname, '../docs/openapi');
 

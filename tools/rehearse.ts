@@ -4,16 +4,16 @@
  */
 
 import { Argument, Command, InvalidArgumentError } from 'commander';
-import { explain } from '../app/operator/explain.ts';
-import { EXIT_FAILURE, jsonOption } from '../app/operator/options.ts';
-import { assemblyOption } from '../operator/options.ts';
+import { explain } from '../app/cli/explain.ts';
+import { EXIT_FAILURE, jsonOption } from '../app/cli/options.ts';
+import { assemblyOption } from '../cli/options.ts';
 import { sendConsoleRequest } from './rehearse/console/client.ts';
 import { enter, followLogs } from './rehearse/console/enter.ts';
-import { renderStatus } from './rehearse/console/picture.ts';
 import type { ConsoleRequest, Status } from './rehearse/console/protocol.ts';
-import { type DeployOptions, redeploy } from './rehearse/deploy-over.ts';
-import { addSystemFolders } from './rehearse/host-needs.ts';
+import { renderStatus } from './rehearse/console/render-status.ts';
+import { addSystemFolders } from './rehearse/host-requirements.ts';
 import type { Credentials } from './rehearse/journey.ts';
+import { type DeployOptions, redeploy } from './rehearse/redeploy.ts';
 import { type StartOptions, start } from './rehearse/start.ts';
 
 const MACHINE = new Argument('<machine>', 'instance name as listed by status, for example webhead-1.us-east-1');

@@ -1,7 +1,7 @@
 /** The parts of CI: which commands and test files each runs. `.ci/run` runs the default parts, `.ci/run full` the others. */
 
 import { globSync } from 'node:fs';
-import { SCENARIOS } from './prove/rows/all.ts';
+import { SCENARIOS } from './prove/scenarios/all.ts';
 import { type Lane, laneOf } from './test-lanes.ts';
 
 export const DEFAULT_PARTS = ['plain', 'system', 'cassandra-core'] as const;
@@ -12,13 +12,13 @@ export type Part = (typeof DEFAULT_PARTS)[number] | (typeof FULL_PARTS)[number];
 /** Files that belong to another part than the rest of their lane. */
 export const MOVED_FILES: Readonly<Record<string, Part>> = {
   // These share one cluster, and start no other.
-  'test/storage/cassandra/unknown-outcomes.ring.test.ts': 'cassandra-core',
-  'test/storage/cassandra/races.ring.test.ts': 'cassandra-core',
-  'test/storage/cassandra/simulated-ring.ring.test.ts': 'cassandra-core',
-  'test/storage/cassandra/sealed-at-rest.ring.test.ts': 'cassandra-core',
-  'test/prove/races.ring.test.ts': 'cassandra-core',
-  'test/bench/rows.system.test.ts': 'benchmarks',
-  'test/bench/rows.ring.test.ts': 'benchmarks',
+  'test/app/storage/cassandra/unknown-outcomes.ring.test.ts': 'cassandra-core',
+  'test/app/storage/cassandra/races.ring.test.ts': 'cassandra-core',
+  'test/app/storage/cassandra/simulated-cassandra.ring.test.ts': 'cassandra-core',
+  'test/app/storage/cassandra/sealed-at-rest.ring.test.ts': 'cassandra-core',
+  'test/tools/prove/races.ring.test.ts': 'cassandra-core',
+  'test/tools/bench/rows.system.test.ts': 'benchmarks',
+  'test/tools/bench/rows.ring.test.ts': 'benchmarks',
 };
 
 const PART_OF_LANE: Readonly<Record<Lane, Part>> = {

@@ -3,7 +3,7 @@
  * suffix.
  */
 
-import './esbuild-without-thread.ts';
+import '../cli/esbuild-without-thread.ts';
 import { resolve } from 'node:path';
 import { buildArgv, run } from 'jest';
 import { LANES, type Lane } from './test-lanes.ts';

@@ -4,10 +4,10 @@
  */
 
 import { Command } from 'commander';
-import { explain } from '../app/operator/explain.ts';
-import { EXIT_FAILURE, EXIT_OK, jsonOption } from '../app/operator/options.ts';
-import { accountAndRegionOf, readAssembly, stacksOf } from '../operator/assembly.ts';
-import { assemblyOption, type TemplatesOptions } from '../operator/options.ts';
+import { explain } from '../app/cli/explain.ts';
+import { EXIT_FAILURE, EXIT_OK, jsonOption } from '../app/cli/options.ts';
+import { accountAndRegionOf, readAssembly, stacksOf } from '../cli/assembly.ts';
+import { assemblyOption, type TemplatesOptions } from '../cli/options.ts';
 import { loadEnvironment } from '../regions/environments.ts';
 import { startMoto } from './moto/moto.ts';
 import { reportJson, reportLines, trialPassed } from './trial/report.ts';

@@ -5,9 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as wait } from 'node:timers/promises';
-import type { SealingKeyring } from '../accounts/sealing.ts';
-import { signingSecretSchema } from '../assignments/signing-secret.ts';
-import { readKeyring } from '../dbwriter/keyring.ts';
+import type { SealingKeyring } from '../domain/accounts/sealing.ts';
+import { signingSecretSchema } from '../domain/assignments/signing-secret.ts';
 import { smtpLogin } from '../mail/smtp-login.ts';
 import { type Child, startChild } from '../platform/child.ts';
 import type { Environment } from '../platform/config.ts';
@@ -16,6 +15,9 @@ import { trackNewFiles } from '../platform/file-owner.ts';
 import { EXIT_CONFIG } from '../platform/lifecycle.ts';
 import type { LogFields } from '../platform/log-fields.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
+import { readKeyring } from '../services/dbwriter/keyring.ts';
+import { storageHostOf, storageNodeOf, storagePort, withStorageNode } from './built-in-storage.ts';
+import type { BoxCassandraPorts, CassandraConnection } from './cassandra/cluster.ts';
 import { type BoxCertificate, buildCaBundle, openCertificate } from './certificate.ts';
 import type { BoxConfig } from './config.ts';
 import { checkData, expectKeyring, expectRecords } from './data-checks.ts';
@@ -33,14 +35,12 @@ import { hasMailSink } from './mail-settings.ts';
 import { followMove } from './move.ts';
 import { readBox } from './options.ts';
 import { type Output, openOutput, printReady } from './output.ts';
-import { storageHostOf, storageNodeOf, storagePort, withStorageNode } from './own-storage.ts';
 import { findPorts, type RequestedPort } from './ports.ts';
-import type { BoxCassandraPorts, CassandraConnection } from './ring/ring.ts';
 import { forkRole, isConfigExitCode } from './role-process.ts';
 import { type BoxPlan, type BoxPorts, planBox, type Role } from './roles.ts';
 import { startFailureOf } from './start-errors.ts';
 import { startWarnings } from './start-warnings.ts';
-import { readStorageHistory, type StorageHistory } from './storage-before.ts';
+import { readStorageHistory, type StorageHistory } from './storage-history.ts';
 import { startPurging, watchRotations } from './storage-nodes.ts';
 
 const POLL_INTERVAL_MS = 100;
@@ -264,7 +264,7 @@ async function bringUpCassandra(
   };
   try {
     // Imported lazily, because most boxes use SQLite.
-    const { startBoxCassandra } = await import('./ring/ring.ts');
+    const { startBoxCassandra } = await import('./cassandra/cluster.ts');
     const ring = await startBoxCassandra({
       folder: data.ringFolder,
       secretsFolder: data.secretsFolder,

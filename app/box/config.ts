@@ -2,8 +2,8 @@
 
 import { resolve } from 'node:path';
 import * as z from 'zod';
-import { isNodeAddress } from '../assignments/node-secrets.ts';
-import { addedClients } from '../oauth/clients.ts';
+import { isNodeAddress } from '../domain/assignments/node-secrets.ts';
+import { addedClients } from '../domain/oauth/clients.ts';
 import { isLoopback } from '../platform/addresses.ts';
 import {
   absolutePath,

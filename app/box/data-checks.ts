@@ -5,10 +5,10 @@ import { accessSync, constants, existsSync, statSync, writeFileSync } from 'node
 import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { openWithKeyring, SealBroken, type SealingKeyring, sealWithKeyring } from '../accounts/sealing.ts';
-import { openSecrets } from '../dbwriter/commands/account-secrets.ts';
-import { RING_ROLES } from '../operator/cluster/logins.ts';
+import { RING_ROLES } from '../cassandra/admin/logins.ts';
+import { openWithKeyring, SealBroken, type SealingKeyring, sealWithKeyring } from '../domain/accounts/sealing.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
+import { openSecrets } from '../services/dbwriter/commands/account-secrets.ts';
 import type { SealedAccountRecord } from '../storage/records.ts';
 import { isCorruptionError } from '../storage/sql/dialect/sqlite.ts';
 import { type DataFolder, DataFolderInvalid, DataFolderRefused } from './data-folder.ts';

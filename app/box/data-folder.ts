@@ -3,9 +3,9 @@
 import { statSync } from 'node:fs';
 import { access, chmod, constants, mkdir, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { signingSecretSchema, withNewNodeSecret, withNodeSecret } from '../assignments/signing-secret.ts';
-import { completeRestore, OLD_NODE_SECRETS } from '../operator/backup/replacing.ts';
-import { OPERATORS_FILE, type OperatorsFile } from '../operator/operators-file.ts';
+import { completeRestore, OLD_NODE_SECRETS } from '../cli/backup/replacing.ts';
+import { OPERATORS_FILE, type OperatorsFile } from '../cli/operators-file.ts';
+import { signingSecretSchema, withNewNodeSecret, withNodeSecret } from '../domain/assignments/signing-secret.ts';
 import { handOver, ownerOfFolder } from '../platform/file-owner.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
 import { readJsonSecret } from '../platform/secrets.ts';

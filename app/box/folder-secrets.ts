@@ -3,11 +3,11 @@
 import { lstatSync } from 'node:fs';
 import { chmod, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { createSigningSecret, signingSecretSchema } from '../assignments/signing-secret.ts';
-import { createKeyring, readKeyring } from '../dbwriter/keyring.ts';
-import { createKeySet, keySetSchema } from '../keysigner/key-set.ts';
+import { createSigningSecret, signingSecretSchema } from '../domain/assignments/signing-secret.ts';
 import { isSecretMode, writeSecretFile } from '../platform/secret-file.ts';
 import { createPairSecrets, readJsonSecret, readPairSecrets, SecretUnavailable } from '../platform/secrets.ts';
+import { createKeyring, readKeyring } from '../services/dbwriter/keyring.ts';
+import { createKeySet, keySetSchema } from '../services/keysigner/key-set.ts';
 
 export const RESTORE_FIX =
   'Copy it back, or run `picl-idp restore BACKUP`; docs/self-hosting.md says what to do without a backup';

@@ -6,19 +6,19 @@
 
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as wait } from 'node:timers/promises';
-import { signingSecretSchema, withMovedNodeSecrets } from '../assignments/signing-secret.ts';
+import { signingSecretSchema, withMovedNodeSecrets } from '../domain/assignments/signing-secret.ts';
 import type { Log } from '../platform/log.ts';
 import { writeSecretFile } from '../platform/secret-file.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
+import { announceAddress, forgetOtherAddresses } from '../services/syncstorage/store/addresses.ts';
 import type { NodeRecord } from '../storage/assignment-ports.ts';
 import { moveNode } from '../storage/move-node.ts';
 import { type MovedUsers, moveUsers } from '../storage/move-users.ts';
 import type { Store } from '../storage/open.ts';
 import { storeOf } from '../storage/settings.ts';
-import { announceAddress, forgetOtherAddresses } from '../syncstorage/store/addresses.ts';
 import { type DataFolder, DataFolderRefused } from './data-folder.ts';
 import type { BoxPlan } from './roles.ts';
-import { hasUsersToMove, readActivity, readOwnAddresses } from './storage-before.ts';
+import { hasUsersToMove, readActivity, readOwnAddresses } from './storage-history.ts';
 
 /** The only other issuer that a box trusts, with `--loadtest`. */
 const FOREIGN_HOSTS = ['loadtest.local'];
@@ -78,7 +78,7 @@ async function openStoreOf(
   { host, log }: { readonly host: string; readonly log: Log },
 ): Promise<Store> {
   // Loaded only when there may be a move.
-  const { readDbwriterConfig } = await import('../dbwriter/config.ts');
+  const { readDbwriterConfig } = await import('../services/dbwriter/config.ts');
   const { openStore } = await import('../storage/open.ts');
   const config = readDbwriterConfig(dbwriter);
   const store = openStore({

@@ -6,12 +6,12 @@
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { setTimeout as wait } from 'node:timers/promises';
-import { accountPreferences } from '../operator/firefox/preferences.ts';
+import { accountPreferences } from '../cli/firefox/preferences.ts';
 import { createLineSplitter } from '../platform/line-splitter.ts';
 import { createLogger, type Log, logsFolder } from '../platform/log.ts';
 import { BOX_LOGS_FOLDER } from '../platform/log-segments.ts';
-import { createRotatingLog } from './kept-lines.ts';
 import type { BoxPlan } from './roles.ts';
+import { createRotatingLog } from './rotating-log.ts';
 
 /** Limits the wait for final output, because a grandchild process may keep a pipe open. */
 const FLUSH_TIMEOUT_MS = 1000;

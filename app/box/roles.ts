@@ -3,14 +3,14 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { localUrlHost } from '../platform/addresses.ts';
+import { type BuiltInStorage, storageHostOf, storageNodeOf, storageQuotaOf } from './built-in-storage.ts';
+import type { CassandraConnection } from './cassandra/cluster.ts';
 import type { BoxCertificate } from './certificate.ts';
 import type { BoxConfig } from './config.ts';
 import type { DataFolder } from './data-folder.ts';
 import { LOOPBACK, listenHostOf, trustedProxyCount } from './listening.ts';
 import { hasMailSink, mailSinkSettings, mailTransportSettings } from './mail-settings.ts';
 import { optional } from './optional.ts';
-import { type BuiltInStorage, storageHostOf, storageNodeOf, storageQuotaOf } from './own-storage.ts';
-import type { CassandraConnection } from './ring/ring.ts';
 
 const DAY_MS = 86_400_000;
 /** Initial user capacity of the storage service in production. Change it with `picl-idp nodes update`. */

@@ -2,13 +2,13 @@
 
 import { isLoopback, localUrlHost, withoutBrackets } from '../platform/addresses.ts';
 import type { Environment } from '../platform/config.ts';
+import { DEFAULT_STORAGE_NODE } from './built-in-storage.ts';
 import type { BoxConfig } from './config.ts';
 import { LOOPBACK, listenHostOf } from './listening.ts';
 import { hasMailSink } from './mail-settings.ts';
 import { type StartRequest, usesVariables, withOptionNames } from './options.ts';
-import { DEFAULT_STORAGE_NODE } from './own-storage.ts';
 import type { BoxPlan } from './roles.ts';
-import type { StorageHistory } from './storage-before.ts';
+import type { StorageHistory } from './storage-history.ts';
 
 interface Endpoints extends Pick<BoxPlan, 'publicUrl' | 'tokensUrl' | 'storageNode'> {
   /** Whether the storage service could not start because its port is in use. */

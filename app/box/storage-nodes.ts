@@ -1,12 +1,12 @@
 /** The box's background jobs for storage nodes: purging abandoned data and activating rotated secrets. */
 
 import { createInterface } from 'node:readline';
-import { SYNC_SERVICE } from '../assignments/services.ts';
-import { pendingSecrets, signingSecretSchema } from '../assignments/signing-secret.ts';
+import { SYNC_SERVICE } from '../domain/assignments/services.ts';
+import { pendingSecrets, signingSecretSchema } from '../domain/assignments/signing-secret.ts';
 import type { Child } from '../platform/child.ts';
 import type { Log } from '../platform/log.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
-import { startPeriodicJob } from './repeated.ts';
+import { startPeriodicJob } from './periodic-job.ts';
 import { forkRole } from './role-process.ts';
 
 const MINUTE_MS = 60_000;
@@ -78,7 +78,7 @@ export function watchRotations(options: WatchOptions): Child {
   let isPolling = false;
   const pollNode = async (node: string, secret: string) => {
     // Imported lazily, because rotations are rare.
-    const { signWithNewSecret, tryActivateSecret } = await import('../operator/assignments/rotation.ts');
+    const { signWithNewSecret, tryActivateSecret } = await import('../cli/assignments/rotation.ts');
     const obstacle = await tryActivateSecret(reference, { node, service: SYNC_SERVICE });
     if (obstacle === undefined) {
       log.info({ node }, 'a storage node accepted its new secret: tokens are now signed with it');

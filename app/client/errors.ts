@@ -1,6 +1,6 @@
 /** Error classes of the client library: API errors and network failures. */
 
-import { SERVICE_ERRORS, type ServiceErrorCode } from '../accounts/service-errors.ts';
+import { SERVICE_ERRORS, type ServiceErrorCode } from '../domain/accounts/service-errors.ts';
 
 /**
  * The service rejected a request. `errno` identifies the reason, and `extras` holds additional response fields such as

@@ -5,7 +5,7 @@ import { hmac } from '@noble/hashes/hmac.js';
 import { pbkdf2Async } from '@noble/hashes/pbkdf2.js';
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, hexToBytes, utf8ToBytes } from '@noble/hashes/utils.js';
-import { ONEPW_NAMESPACE } from '../accounts/onepw-namespace.ts';
+import { ONEPW_NAMESPACE } from '../domain/accounts/onepw-namespace.ts';
 
 const QUICK_STRETCH_ROUNDS = 1000;
 const KEY_BYTES = 32;

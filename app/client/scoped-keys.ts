@@ -4,8 +4,8 @@ import { hkdf } from '@noble/hashes/hkdf.js';
 import { sha256 } from '@noble/hashes/sha2.js';
 import { hexToBytes, utf8ToBytes } from '@noble/hashes/utils.js';
 import { base64url, CompactEncrypt, importJWK } from 'jose';
-import { ONEPW_NAMESPACE } from '../accounts/onepw-namespace.ts';
-import { SYNC_SCOPE } from '../oauth/scopes.ts';
+import { ONEPW_NAMESPACE } from '../domain/accounts/onepw-namespace.ts';
+import { SYNC_SCOPE } from '../domain/oauth/scopes.ts';
 
 const SYNC_KEY_BYTES = 64;
 const FINGERPRINT_BYTES = 16;

@@ -2,9 +2,9 @@
 
 import { verify } from 'node:crypto';
 import { decodeJwt } from 'jose';
-import { importVerificationKey, serializedKeySchema } from '../browserid/verification-key.ts';
 import { makeBrowserIdKeyPair } from '../client/browserid.ts';
-import { SYNC_SCOPE } from '../oauth/scopes.ts';
+import { importVerificationKey, serializedKeySchema } from '../domain/browserid/verification-key.ts';
+import { SYNC_SCOPE } from '../domain/oauth/scopes.ts';
 import { type Account, type Accounts, randomAuthPW } from './accounts.ts';
 import type { Scenario, Timed } from './open-loop.ts';
 import { check } from './responses.ts';

@@ -2,7 +2,7 @@
 
 import { generateKeyPairSync, randomBytes, sign } from 'node:crypto';
 import { arch, cpus } from 'node:os';
-import { stretchPassword } from '../accounts/verifier.ts';
+import { stretchPassword } from '../domain/accounts/verifier.ts';
 import type { ReadyLine } from './plan.ts';
 
 const SIGNATURES = 200;

@@ -1,6 +1,6 @@
 /** Types for the six emails that the service sends. `render.ts` turns them into messages. */
 
-import type { Hex } from '../accounts/hex.ts';
+import type { Hex } from '../domain/accounts/hex.ts';
 
 /** The client's preferred language, and query parameters for the email's link. */
 export interface MailContext {

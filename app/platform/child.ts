@@ -1,9 +1,9 @@
 /** Supervises a child process: restarts it with backoff when it exits or fails to spawn. */
 
 import type { ChildProcess } from 'node:child_process';
-import { processMetrics } from './figures.ts';
 import type { Log } from './log.ts';
 import type { LogFields } from './log-fields.ts';
+import { processMetrics } from './metrics.ts';
 import { createRestartBackoff } from './restart-backoff.ts';
 
 /** A role may take 30 s to shut down, and gets SIGKILL shortly afterwards. */

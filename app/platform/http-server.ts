@@ -8,8 +8,8 @@ import fastify, { type FastifyInstance, type FastifyReply, type FastifyRequest }
 import { cachedCall } from './bounded-calls.ts';
 import { prepareDraining } from './draining.ts';
 import { JsonTooDeep, parseBoundedJson } from './json-depth.ts';
-import { measureRequests } from './request-figures.ts';
 import { identifyRequests } from './request-id.ts';
+import { measureRequests } from './request-metrics.ts';
 import { type ReleaseVersion, versionText } from './version.ts';
 
 /**

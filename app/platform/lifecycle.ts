@@ -1,8 +1,8 @@
 /** Process lifecycle of a service: startup, graceful shutdown on signals, and exit codes. */
 
 import { ConfigError, type Environment } from './config.ts';
-import { logMetrics } from './figures.ts';
 import { createLogger, type Log } from './log.ts';
+import { logMetrics } from './metrics.ts';
 
 /** Matches the load balancers' deregistration delay. Unfinished work is aborted after this time. */
 const SHUTDOWN_TIMEOUT_MS = 30_000;

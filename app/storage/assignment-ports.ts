@@ -3,7 +3,7 @@
  * full store.
  */
 
-import type { KnownUser, UserClaims } from '../assignments/decide-user.ts';
+import type { KnownUser, UserClaims } from '../domain/assignments/decide-user.ts';
 import type { Requester } from './ports.ts';
 
 export interface ServiceUser {

@@ -1,8 +1,8 @@
 /** Decides whether a stored token is still valid. All services and stores share these rules. */
 
-import { compareGeneration } from '../accounts/generation.ts';
-import { isSessionIdle, isTokenExpired } from '../accounts/lifetimes.ts';
-import { SYNC_SCOPES } from '../oauth/scopes.ts';
+import { compareGeneration } from '../domain/accounts/generation.ts';
+import { isSessionIdle, isTokenExpired } from '../domain/accounts/lifetimes.ts';
+import { SYNC_SCOPES } from '../domain/oauth/scopes.ts';
 import type { AccountRecord, OneTimeTokenRecord, SessionRecord, TokenWithAccount } from './records.ts';
 
 export interface LiveToken<Token> {

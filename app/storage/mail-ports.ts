@@ -1,6 +1,6 @@
 /** Storage ports for the outgoing email queue. Each region has a separate queue. */
 
-import type { Hex } from '../accounts/hex.ts';
+import type { Hex } from '../domain/accounts/hex.ts';
 
 /** Identifies a queued email. */
 export interface MailEntry {

@@ -1,6 +1,6 @@
 /** Moves a storage node's users and settings to its new URL. Safe to rerun after an interruption. */
 
-import { SYNC_SERVICE } from '../assignments/services.ts';
+import { SYNC_SERVICE } from '../domain/assignments/services.ts';
 import type { AssignmentStore, NodeRecord } from './assignment-ports.ts';
 
 interface NodeMove {

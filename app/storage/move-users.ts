@@ -5,9 +5,9 @@
  * merged, so one stays active and the others are retained under separate addresses.
  */
 
-import { type AccountUser, keptUser, parseAccountUser } from '../assignments/account-users.ts';
-import { RETIRED_GENERATION } from '../assignments/decide-user.ts';
-import { SYNC_SERVICE } from '../assignments/services.ts';
+import { type AccountUser, keptUser, parseAccountUser } from '../domain/assignments/account-users.ts';
+import { RETIRED_GENERATION } from '../domain/assignments/decide-user.ts';
+import { SYNC_SERVICE } from '../domain/assignments/services.ts';
 import type { Assignment, AssignmentStore, UserRename } from './assignment-ports.ts';
 import type { AccountReader } from './ports.ts';
 import type { AccountRecord } from './records.ts';

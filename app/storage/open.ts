@@ -3,7 +3,7 @@
 import type { Log } from '../platform/log.ts';
 import type { AssignmentReader, AssignmentStore } from './assignment-ports.ts';
 import { createCassandraAssignmentReader } from './cassandra/assignments/reader.ts';
-import { connectCassandra } from './cassandra/open-ring.ts';
+import { connectCassandra } from './cassandra/connect.ts';
 import { createCassandraReader } from './cassandra/reader.ts';
 import { createCassandraStore } from './cassandra/store.ts';
 import { createLazyStore } from './lazy-store.ts';

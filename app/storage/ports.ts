@@ -1,7 +1,7 @@
 /** Storage ports for accounts. Every service may use the reader; only dbwriters use the writable store. */
 
-import { DEVICES_MAX } from '../accounts/device-limit.ts';
-import type { Hex } from '../accounts/hex.ts';
+import { DEVICES_MAX } from '../domain/accounts/device-limit.ts';
+import type { Hex } from '../domain/accounts/hex.ts';
 import type { MailReader, MailStore } from './mail-ports.ts';
 import type {
   AccountEvent,

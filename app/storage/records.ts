@@ -3,9 +3,9 @@
  * encrypted.
  */
 
-import type { Hex } from '../accounts/hex.ts';
-import type { SpelledAccount } from '../accounts/spellings.ts';
-import type { VerifierVersion } from '../accounts/verifier.ts';
+import type { Hex } from '../domain/accounts/hex.ts';
+import type { SpelledAccount } from '../domain/accounts/spellings.ts';
+import type { VerifierVersion } from '../domain/accounts/verifier.ts';
 
 /** A special salt that invalidates the password, so that the user must reset it by email. */
 export const FORCED_RESET_SALT = 'ff'.repeat(32);
@@ -40,7 +40,7 @@ export interface AccountRecord {
 export interface SealedAccountRecord extends AccountRecord, SpelledAccount {
   /** Encrypted kA, wrapWrapKb and verifyHash, in this order, 32 bytes each. Always written together. */
   readonly sealedSecrets: string;
-  /** The encrypted 16-byte email verification code, with an optional suffix (see `app/accounts/sign-up-marks.ts`). */
+  /** The encrypted 16-byte email verification code, with an optional suffix (see `app/domain/accounts/sign-up-marks.ts`). */
   readonly sealedEmailCode: string;
   /** The encrypted 16-byte unlock code, while the account is locked. */
   readonly sealedUnlockCode: string | null;
@@ -67,7 +67,7 @@ export interface SessionRecord {
   readonly scope: string | null;
   /**
    * Set if the credential was issued without the password: the ids of the holders that it descends from, separated by spaces, with its own
-   * holder last. See `app/oauth/holders.ts`.
+   * holder last. See `app/domain/oauth/holders.ts`.
    */
   readonly lineage?: string | undefined;
   /** The stored id of the authorization code that it was issued for, or `password-change` for a session that inherited a phone's device. */

@@ -1,6 +1,6 @@
 /** Builds the RING_NODE_* settings of a Cassandra node. */
 
-import { readRingNodeConfig } from '../../app/cassandra-node/config.ts';
+import { readRingNodeConfig } from '../../app/cassandra/node/config.ts';
 import type { Environment, Region, RingNode } from '../../regions/schema.ts';
 import { checkedSettings, type Settings } from '../machine/user-data.ts';
 import { secretReference } from '../names.ts';

@@ -1,8 +1,8 @@
 /** Log routers: instances that receive logs from all other instances, queue them on disk and forward them. */
 
 import { Construct } from 'constructs';
-import { readLogRouterConfig } from '../../app/log-router/config.ts';
 import { LINES_INDEX } from '../../app/platform/log-fields.ts';
+import { readLogRouterConfig } from '../../app/services/log-router/config.ts';
 import { regionFacts } from '../../regions/aws-facts.ts';
 import { isPrimary, primaryRegion, witnessRegion } from '../../regions/derived.ts';
 import type { Environment, Region, TwoRegions, Zone } from '../../regions/schema.ts';

@@ -1,6 +1,6 @@
 /** Configures the log agent, which sends an instance's logs to the log routers, and the log file cleaner. */
 
-import { readLogAgentConfig } from '../../app/log-agent/config.ts';
+import { readLogAgentConfig } from '../../app/host/log-agent/config.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { internalName, secretReference } from '../names.ts';
 import { LOG_PORT } from '../ports.ts';

@@ -4,15 +4,15 @@ import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type * as z from 'zod';
 import { BOX_SETTINGS } from '../../app/box/config.ts';
-import { RING_NODE_SETTINGS } from '../../app/cassandra-node/config.ts';
-import { DBWRITER_SETTINGS } from '../../app/dbwriter/config.ts';
-import { KEYSIGNER_SETTINGS } from '../../app/keysigner/config.ts';
-import { LOG_AGENT_SETTINGS } from '../../app/log-agent/config.ts';
-import { LOG_ROUTER_SETTINGS } from '../../app/log-router/config.ts';
-import { ATTACH_SETTINGS } from '../../app/machine/config.ts';
+import { RING_NODE_SETTINGS } from '../../app/cassandra/node/config.ts';
+import { ATTACH_SETTINGS } from '../../app/host/boot/config.ts';
+import { LOG_AGENT_SETTINGS } from '../../app/host/log-agent/config.ts';
 import { MAIL_SINK_SETTINGS } from '../../app/mail/sink/config.ts';
-import { TOKENSERVER_SETTINGS } from '../../app/tokenserver/config.ts';
-import { WEBHEAD_SETTINGS } from '../../app/webhead/config.ts';
+import { DBWRITER_SETTINGS } from '../../app/services/dbwriter/config.ts';
+import { KEYSIGNER_SETTINGS } from '../../app/services/keysigner/config.ts';
+import { LOG_ROUTER_SETTINGS } from '../../app/services/log-router/config.ts';
+import { TOKENSERVER_SETTINGS } from '../../app/services/tokenserver/config.ts';
+import { WEBHEAD_SETTINGS } from '../../app/services/webhead/config.ts';
 import type { KnownSettings, RecordedRelease } from '../../regions/schema.ts';
 
 /** Keyed by the name of the settings file. */
@@ -33,8 +33,8 @@ const SETTINGS: RecordedRelease['settings'] = Object.fromEntries(
   Object.entries(SCHEMAS).map(([file, schema]) => [file, describeSettings(schema)]),
 );
 
-/** The service units in `app/units`. */
-const UNITS = readdirSync(join(process.cwd(), 'app/units'))
+/** The service units in `app/host/units`. */
+const UNITS = readdirSync(join(process.cwd(), 'app/host/units'))
   .filter((name) => name.endsWith('.service'))
   .sort();
 

@@ -3,7 +3,7 @@
 import { CfnAutoScalingGroup } from 'aws-cdk-lib/aws-autoscaling';
 import { CfnEIP, CfnVolume } from 'aws-cdk-lib/aws-ec2';
 import { Construct, type IDependable } from 'constructs';
-import { readAttachConfig } from '../../app/machine/config.ts';
+import { readAttachConfig } from '../../app/host/boot/config.ts';
 import type { Environment, Region, Zone } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
 import type { StartImage } from '../image/start-image.ts';

@@ -3,7 +3,7 @@
  * email.
  */
 
-import { readDbwriterConfig } from '../../app/dbwriter/config.ts';
+import { readDbwriterConfig } from '../../app/services/dbwriter/config.ts';
 import { hasGenerators, twoRegionsOf } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import type { ClusterPlan } from '../cluster/cluster.ts';

@@ -3,7 +3,7 @@
  * if configured, KMS.
  */
 
-import { readKeysignerConfig } from '../../app/keysigner/config.ts';
+import { readKeysignerConfig } from '../../app/services/keysigner/config.ts';
 import { idpKeysInKms, twoRegionsOf } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import type { ClusterPlan } from '../cluster/cluster.ts';

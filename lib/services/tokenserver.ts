@@ -3,7 +3,7 @@
  * and write through dbwriters.
  */
 
-import { readTokenserverConfig } from '../../app/tokenserver/config.ts';
+import { readTokenserverConfig } from '../../app/services/tokenserver/config.ts';
 import { instanceTypeFacts } from '../../regions/aws-facts.ts';
 import { hasGenerators, twoRegionsOf } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';

@@ -3,7 +3,7 @@
  * dbwriters.
  */
 
-import { readWebheadConfig } from '../../app/webhead/config.ts';
+import { readWebheadConfig } from '../../app/services/webhead/config.ts';
 import { instanceTypeFacts } from '../../regions/aws-facts.ts';
 import { twoRegionsOf } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';

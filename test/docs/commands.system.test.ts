@@ -1,12 +1,12 @@
 /** Runs every AWS CLI command in the docs against moto, populated with the templates' resources. */
 
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { resourcesOf } from '../../operator/assembly.ts';
+import { resourcesOf } from '../../cli/assembly.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/moto.ts';
 import { type AwsShell, startAwsShell } from '../support/aws-shell.ts';
-import { type MotoProxy, startMotoProxy } from '../support/whole-aws.ts';
-import { sharedStacks } from '../topology/support/assembly.ts';
-import { createFakeDeployment } from './support/deployed-world.ts';
+import { type MotoProxy, startMotoProxy } from '../support/moto-proxy.ts';
+import { sharedStacks } from '../support/topology/assembly.ts';
+import { createFakeDeployment } from './support/fake-deployment.ts';
 import { pageCommands, shellFunctions } from './support/page-commands.ts';
 
 const ACCOUNT = '333333333333';

@@ -8,7 +8,7 @@ import { anchorOf } from '../../lib/monitoring/runbook.ts';
 const PAGES = ['.', 'docs', 'docs/decisions']
   .flatMap((folder) => readdirSync(folder).map((name) => join(folder, name)))
   .filter((path) => path.endsWith('.md'));
-const FOLDERS = 'app|bench|bin|docs|lib|regions|test|tools';
+const FOLDERS = 'app|bin|cli|docs|lib|regions|test|tools';
 /** Adopters add and delete environments, and create the list of accepted changes when they first need it. */
 const OPTIONAL_FILE = /^regions\/((dev|loadtest|staging|prod)\.ts|accepted-changes\.txt)$/;
 

@@ -3,7 +3,7 @@
 import { expect, test } from '@jest/globals';
 import { environmentFaults } from '../../regions/environments.ts';
 import { publicAddressOf } from '../../tools/rehearse/world.ts';
-import { europeanEnvironment, regionAt, synthesized } from '../stacks/support/european-environment.ts';
+import { europeanEnvironment, regionAt, synthesized } from '../support/stacks/european-environment.ts';
 
 const inNetworks = (first: string, second: string) =>
   europeanEnvironment({

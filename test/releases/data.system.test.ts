@@ -5,8 +5,10 @@ import { dirname, join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../app/client/client.ts';
 import { lastMailOf } from '../../tools/prove/services/mailbox.ts';
-import { piclIdp } from '../operator/support/picl-idp.ts';
 import type { TestBox } from '../support/box.ts';
+import { piclIdp } from '../support/cli/picl-idp.ts';
+import { fileOf, RELEASES, usersOf } from './released.ts';
+import { copyData, type DataCopy, startOn } from './released-data.ts';
 import {
   type FixtureUser,
   findAccess,
@@ -15,9 +17,7 @@ import {
   findRecords,
   readUserState,
   requestOauthToken,
-} from './people.ts';
-import { fileOf, RELEASES, usersOf } from './released.ts';
-import { copyData, type DataCopy, startOn } from './released-data.ts';
+} from './users.ts';
 
 const STEP_MS = 120_000;
 const NEW_PASSWORD = 'a pässword of today';

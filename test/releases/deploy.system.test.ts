@@ -5,7 +5,7 @@
 
 import { afterAll, beforeAll, describe, test } from '@jest/globals';
 import { bearerFetch } from '../support/bearer-fetch.ts';
-import { runAccountLifecycle } from './life.ts';
+import { runAccountLifecycle } from './account-lifecycle.ts';
 import { RELEASES } from './released.ts';
 import { type Services, type Side, startServices } from './services.ts';
 

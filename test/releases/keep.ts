@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { digestOf, MIGRATIONS } from '../../app/storage/cassandra/migrations/list.ts';
 import { openSqlite } from '../../app/storage/sql/dialect/sqlite.ts';
 import { pendingMigrations } from '../../app/storage/sql/migrate.ts';
+import { buildRelease } from '../../cli/release/build.ts';
 import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
-import { buildRelease } from '../../tools/release.ts';
-import { createDataFixture } from './keep-people.ts';
+import { createDataFixture } from './create-data-fixture.ts';
 import { rolesWithPlaceholders } from './settings.ts';
 
 const ENTRY_POINTS = ['webhead', 'stretcher', 'keysigner', 'dbwriter', 'tokenserver'];

@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { RecordedMigration } from '../../app/storage/cassandra/schema-version.ts';
 import type { RecordedRelease } from '../../regions/schema.ts';
-import type { FixtureUser } from './people.ts';
+import type { FixtureUser } from './users.ts';
 
 const FOLDER = join(process.cwd(), 'test/releases');
 

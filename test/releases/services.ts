@@ -10,7 +10,7 @@ import { forkRole } from '../../app/box/role-process.ts';
 import type { Role } from '../../app/box/roles.ts';
 import { openSqlite } from '../../app/storage/sql/dialect/sqlite.ts';
 import { migrateToLatest } from '../../app/storage/sql/migrate.ts';
-import { buildRelease } from '../../tools/release.ts';
+import { buildRelease } from '../../cli/release/build.ts';
 import { memoryTmpdir } from '../support/memory-tmpdir.ts';
 import { fileOf, schemaOf, unpack } from './released.ts';
 import { currentRoles, rolesOf, type Site } from './settings.ts';

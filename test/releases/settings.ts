@@ -7,9 +7,9 @@ import { readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { storageNodeOf } from '../../app/box/built-in-storage.ts';
 import { readBoxConfig } from '../../app/box/config.ts';
 import { ensureStorageNodeSecret, openDataFolder } from '../../app/box/data-folder.ts';
-import { storageNodeOf } from '../../app/box/own-storage.ts';
 import { type BoxPorts, planBox, type Role } from '../../app/box/roles.ts';
 import { fileOf } from './released.ts';
 

@@ -5,6 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { readUserData } from '../../cli/topology/user-data.ts';
 import type { ClusterPlan } from '../../lib/cluster/cluster.ts';
 import { selectFiles } from '../../lib/machine/select-settings.ts';
 import { userData } from '../../lib/machine/user-data.ts';
@@ -12,7 +13,6 @@ import { dbwriterPlan } from '../../lib/services/dbwriter.ts';
 import { keysignerPlan } from '../../lib/services/keysigner.ts';
 import { tokenserverPlan } from '../../lib/services/tokenserver.ts';
 import { webheadPlan } from '../../lib/services/webhead.ts';
-import { readUserData } from '../../tools/topology/user-data.ts';
 import { LOADTEST, PROD, regionOf } from '../support/construct-stack.ts';
 import { fileOf, RELEASES, readsOf, unpack } from './released.ts';
 

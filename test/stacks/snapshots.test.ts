@@ -3,12 +3,12 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from '@jest/globals';
+import { OPERATOR_SETTINGS_FILE, operatorSettingsText } from '../../cli/guard/operator-settings.ts';
+import { filesBelow, maskHashes, SNAPSHOTS, snapshotsOf } from '../../cli/guard/snapshot.ts';
+import { releaseText, SETTINGS_SNAPSHOT } from '../../cli/images/recorded-file.ts';
 import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
 import { loadEnvironments } from '../../regions/environments.ts';
-import { OPERATOR_SETTINGS_FILE, operatorSettingsText } from '../../tools/guard/operator-settings.ts';
-import { filesBelow, maskHashes, SNAPSHOTS, snapshotsOf } from '../../tools/guard/snapshot.ts';
-import { releaseText, SETTINGS_SNAPSHOT } from '../../tools/images/recorded-file.ts';
-import { OTHER_RELEASE, projectStacks, sharedStacks } from '../topology/support/assembly.ts';
+import { OTHER_RELEASE, projectStacks, sharedStacks } from '../support/topology/assembly.ts';
 
 const HASH = 'c0ffee'.repeat(11).slice(0, 64);
 

@@ -5,24 +5,24 @@
 
 import { randomBytes } from 'node:crypto';
 import type { FastifyInstance } from 'fastify';
-import type { SealingKeyring } from '../../app/accounts/sealing.ts';
-import { stretchPassword } from '../../app/accounts/verifier.ts';
-import type { SyncData } from '../../app/dbwriter/assignments/sync-data.ts';
-import { createKeysignerClient } from '../../app/keysigner/client.ts';
-import { createKeySet } from '../../app/keysigner/key-set.ts';
-import { createKeysignerServer } from '../../app/keysigner/server.ts';
-import { signingKeysInMemory } from '../../app/keysigner/signing-keys.ts';
-import { allClients } from '../../app/oauth/clients.ts';
+import type { SealingKeyring } from '../../app/domain/accounts/sealing.ts';
+import { stretchPassword } from '../../app/domain/accounts/verifier.ts';
+import { allClients } from '../../app/domain/oauth/clients.ts';
 import { listeningPort } from '../../app/platform/http-server.ts';
 import { createRateLimit } from '../../app/platform/rate-limit.ts';
 import { createServiceCaller } from '../../app/platform/service-call/caller.ts';
+import type { SyncData } from '../../app/services/dbwriter/assignments/sync-data.ts';
+import { createKeysignerClient } from '../../app/services/keysigner/client.ts';
+import { createKeySet } from '../../app/services/keysigner/key-set.ts';
+import { createKeysignerServer } from '../../app/services/keysigner/server.ts';
+import { signingKeysInMemory } from '../../app/services/keysigner/signing-keys.ts';
+import { createAccessTokens } from '../../app/services/webhead/access-tokens.ts';
+import { createLimiter } from '../../app/services/webhead/limiter.ts';
+import { registerPages } from '../../app/services/webhead/pages/pages.ts';
+import { createWebheadServer } from '../../app/services/webhead/server.ts';
+import type { WebheadService } from '../../app/services/webhead/service.ts';
+import { createSessionToucher } from '../../app/services/webhead/session-toucher.ts';
 import type { DeviceRecord } from '../../app/storage/records.ts';
-import { createAccessTokens } from '../../app/webhead/access-tokens.ts';
-import { createLimiter } from '../../app/webhead/limiter.ts';
-import { registerPages } from '../../app/webhead/pages/pages.ts';
-import { createWebheadServer } from '../../app/webhead/server.ts';
-import type { WebheadService } from '../../app/webhead/service.ts';
-import { createSessionToucher } from '../../app/webhead/session-toucher.ts';
 import {
   openStoreFixture,
   PUBLIC_URL,

@@ -1,6 +1,6 @@
 /** Sends requests as newer clients do, with a bearer token ID instead of a Hawk signature. */
 
-import { deriveToken, type TokenKind } from '../../app/accounts/tokens.ts';
+import { deriveToken, type TokenKind } from '../../app/domain/accounts/tokens.ts';
 
 /** The prefixes that clients hard-code. */
 export const PREFIX_OF: Readonly<Record<TokenKind, string>> = {

@@ -4,7 +4,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { ServerCertificate } from '../../app/operator/firefox/certificate.ts';
+import type { ServerCertificate } from '../../app/cli/firefox/certificate.ts';
 import { memoryTmpdir } from './memory-tmpdir.ts';
 import { descendantProcesses } from './processes.ts';
 
@@ -65,7 +65,7 @@ export async function startBox(options: TestBoxOptions = {}): Promise<TestBox> {
   const folder = dataFolder ?? (await mkdtemp(join(options.isInMemory ? memoryTmpdir() : tmpdir(), 'picl-idp-test-')));
   const args = variables === undefined ? ['--data', folder, '--port', '0', '--mail-port', '0', ...parameters] : [];
   const boxVariables = variables && { BOX_DATA_FOLDER: folder, BOX_PORT: '0', BOX_MAIL_PORT: '0', ...variables };
-  const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', 'tools/start.ts', ...args], {
+  const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', 'cli/start.ts', ...args], {
     cwd: ROOT,
     env: { ...process.env, ...boxVariables },
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -143,7 +143,7 @@ export async function runStart(
   parameters: readonly string[],
   variables: Readonly<Record<string, string>> = {},
 ): Promise<{ code: number | null; out: string; err: string }> {
-  const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', 'tools/start.ts', ...parameters], {
+  const child = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', 'cli/start.ts', ...parameters], {
     cwd: ROOT,
     env: { ...process.env, ...variables },
     stdio: ['ignore', 'pipe', 'pipe'],

@@ -5,7 +5,7 @@ const { globSync, mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writ
 const { join, resolve } = require('node:path');
 
 const ROOT = resolve(__dirname, '../..');
-const SOURCES = '{app,bench,bin,lib,operator,regions,test,tools}/**/*.ts';
+const SOURCES = '{app,bin,cli,lib,regions,test,tools}/**/*.ts';
 /** The output of `transformAll`, one file per cache key. */
 const PREPARED = join(ROOT, '.build/test-transforms');
 

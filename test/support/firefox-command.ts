@@ -6,8 +6,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
-import { findFirefox } from '../../app/operator/firefox/installed.ts';
-import { type Preferences, writePreferences } from '../../app/operator/firefox/preferences.ts';
+import { findFirefox } from '../../app/cli/firefox/installed.ts';
+import { type Preferences, writePreferences } from '../../app/cli/firefox/preferences.ts';
 
 interface CommandOptions {
   /** The directory for the profile and other temporary files. */
@@ -42,7 +42,7 @@ export async function openByCommand(options: CommandOptions): Promise<OpenedFire
   await chmod(join(programs, 'firefox'), 0o755);
   await writePreferences(folder, preferences);
   // The script that `npx picl-idp` runs.
-  const command = ['tools/picl-idp.cjs', 'firefox', '--data', dataFolder, '--profile', join(folder, 'profile')];
+  const command = ['bin/picl-idp.cjs', 'firefox', '--data', dataFolder, '--profile', join(folder, 'profile')];
   const child = spawn(process.execPath, command, {
     stdio: ['ignore', 'ignore', 'inherit'],
     env: {

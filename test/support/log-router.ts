@@ -36,7 +36,7 @@ export function logRouterSettings({ certificate, queueFolder, queueBytesMax = 1e
 }
 
 export async function startLogRouter(options: LogRouterOptions): Promise<LogRouterProcess> {
-  const child = fork('app/log-router/main.ts', [], {
+  const child = fork('app/services/log-router/main.ts', [], {
     execArgv: ['--disable-warning=ExperimentalWarning'],
     stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     env: {

@@ -11,24 +11,24 @@ const TestSequencer = testSequencer as unknown as typeof testSequencer.default;
  * files are small.
  */
 const LONGEST = [
-  'test/operator/backup.system.test.ts',
-  'test/pages/states.system.test.ts',
+  'test/app/cli/backup/backup.system.test.ts',
+  'test/e2e/pages/states.system.test.ts',
   'test/releases/data.system.test.ts',
-  'test/firefox/journey.system.test.ts',
-  'test/bench/rows.system.test.ts',
-  'test/stacks/synth.system.test.ts',
+  'test/e2e/firefox/journey.system.test.ts',
+  'test/tools/bench/rows.system.test.ts',
+  'test/cli/synth.system.test.ts',
   'test/releases/deploy.system.test.ts',
-  'test/rehearse/settings.system.test.ts',
-  'test/box/operators.system.test.ts',
-  'test/box/one-url.system.test.ts',
+  'test/tools/rehearse/settings.system.test.ts',
+  'test/app/box/operators.system.test.ts',
+  'test/app/box/one-url.system.test.ts',
   // One of the slowest files of `npm test`. By its size it would run last.
-  'test/storage/credentials.test.ts',
+  'test/app/storage/credentials.test.ts',
   // The first file starts and locks the shared Cassandra cluster. The others do not need it, so they can run in
   // parallel.
-  'test/storage/cassandra/unknown-outcomes.ring.test.ts',
-  'test/operator/cluster/commands.ring.test.ts',
-  'test/box/cassandra.ring.test.ts',
-  'test/prove/ring/left-behind.ring.test.ts',
+  'test/app/storage/cassandra/unknown-outcomes.ring.test.ts',
+  'test/cli/cassandra/cluster/commands.ring.test.ts',
+  'test/app/box/cassandra.ring.test.ts',
+  'test/tools/prove/cluster/left-behind.ring.test.ts',
 ];
 
 for (const path of LONGEST)

@@ -1,6 +1,6 @@
 /** Wraps a Cassandra client to record and count the statements that it executes. */
 
-import type { CassandraClient, Values } from '../../app/storage/cassandra/ring-client.ts';
+import type { CassandraClient, Values } from '../../app/storage/cassandra/client.ts';
 import { STATEMENTS } from '../../app/storage/cassandra/statements.ts';
 
 export type StatementName = keyof typeof STATEMENTS;

@@ -1,7 +1,7 @@
 /** An independent test vector: the RSA key pair and signature from RFC 7515, appendix A.2. */
 
 import { createPrivateKey, createPublicKey } from 'node:crypto';
-import type { KeySet } from '../../app/keysigner/key-set.ts';
+import type { KeySet } from '../../app/services/keysigner/key-set.ts';
 
 const N =
   'ofgWCuLjybRlzo0tZWJjNiuSfb4p4fAkd_wWJcyQoTbji9k0l8W26mPddxHmfHQp-Vaw-4qPCJrcS2mJPMEzP1Pt0Bm4d4QlL-yRT-SFd2lZS-pCgNMsD1W_YpRPEwOWvG6b32690r2jZ47soMZo9wGzjb_7OMg0LOL-bSf63kpaSHSXndS5z5rexMdbBYUsLA9e-KXBdQOS-UTo7WTBEMa2R2CapHg665xsmtdVMTBQY4uDZlxvb3qCo5ZwKh9kG4LT6_I5IhlJH7aGhyxXFvUK-DWNmoudF8NAco9_h9iaGNj8q2ethFkMLs91kzk2PAcDTW9gb54h4FRWyuXpoQ';

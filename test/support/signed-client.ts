@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { deriveToken, type TokenKind } from '../../app/accounts/tokens.ts';
+import { deriveToken, type TokenKind } from '../../app/domain/accounts/tokens.ts';
 import type { AccountsService } from './accounts-service.ts';
 import { PUBLIC_URL } from './store-fixture.ts';
 

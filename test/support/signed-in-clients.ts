@@ -1,10 +1,10 @@
 /** An account with browsers, phones and apps that sign in to an in-process accounts service as the real ones do. */
 
 import { createHash, randomBytes } from 'node:crypto';
-import { storedTokenId } from '../../app/accounts/sealing.ts';
 import type { AttachedClient } from '../../app/client/client.ts';
-import type { OAuthClient } from '../../app/oauth/clients.ts';
-import { SYNC_SCOPE } from '../../app/oauth/scopes.ts';
+import { storedTokenId } from '../../app/domain/accounts/sealing.ts';
+import type { OAuthClient } from '../../app/domain/oauth/clients.ts';
+import { SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
 import type { AccountsService } from './accounts-service.ts';
 import { bearer, tokenIdOf } from './bearer-fetch.ts';
 

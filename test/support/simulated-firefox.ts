@@ -2,7 +2,7 @@
 
 import { createHash, generateKeyPairSync, randomBytes } from 'node:crypto';
 import type { BrowserContext } from 'playwright-core';
-import { SYNC_SCOPE, THUNDERBIRD_ID, THUNDERBIRD_SYNC_SCOPE } from '../../app/oauth/scopes.ts';
+import { SYNC_SCOPE, THUNDERBIRD_ID, THUNDERBIRD_SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
 
 export interface SimulatedFirefox {
   /** The messages received from pages, in order. */

@@ -1,11 +1,11 @@
 /** Opens an empty store of each kind, with helpers that add accounts and Sync users. */
 
-import { SYNC_SERVICE } from '../../app/assignments/services.ts';
+import { SYNC_SERVICE } from '../../app/domain/assignments/services.ts';
 import type { Store } from '../../app/storage/open.ts';
 import type { SealedAccountRecord } from '../../app/storage/records.ts';
-import { backingOver, memoryCluster, storeOver } from '../storage/cassandra/ring-store.ts';
-import { accountOf, CREATED_AT, passwordOf } from '../storage/records.ts';
-import { openTemporary } from '../storage/sql/temporary.ts';
+import { backingOver, memoryCluster, storeOver } from '../app/storage/cassandra/test-store.ts';
+import { accountOf, CREATED_AT, passwordOf } from '../app/storage/records.ts';
+import { openTemporary } from '../app/storage/sql/temporary.ts';
 import { openEmbeddedBacking, type StoreBacking } from './store-fixture.ts';
 
 export interface OpenedStore {

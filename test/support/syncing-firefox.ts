@@ -1,7 +1,7 @@
 /** Helpers that create an account, sign in to it in Firefox, and sync. */
 
 import { createAccountsClient } from '../../app/client/client.ts';
-import { SYNC_SCOPE } from '../../app/oauth/scopes.ts';
+import { SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
 import { mailsOf } from '../../tools/prove/services/mailbox.ts';
 import type { TestBox } from './box.ts';
 import { startFirefox, type TestFirefox } from './firefox.ts';

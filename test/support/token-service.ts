@@ -5,18 +5,18 @@
 
 import type { FastifyInstance } from 'fastify';
 import { Agent } from 'undici';
-import type { SigningSecret } from '../../app/assignments/signing-secret.ts';
-import { createAssignmentCommands } from '../../app/dbwriter/assignments/assign-user.ts';
+import type { SigningSecret } from '../../app/domain/assignments/signing-secret.ts';
 import { type AssertionInput, createAssertionKey, makeAssertion } from '../../app/loadtest/assertion-maker.ts';
-import { createMetrics, type Metrics } from '../../app/platform/figures.ts';
+import { createMetrics, type Metrics } from '../../app/platform/metrics.ts';
+import { createAssignmentCommands } from '../../app/services/dbwriter/assignments/assign-user.ts';
+import { createAssigner } from '../../app/services/tokenserver/assigning.ts';
+import { createMinter } from '../../app/services/tokenserver/minting.ts';
+import { createBrowserIdAuthenticator } from '../../app/services/tokenserver/proofs/browserid.ts';
+import { createIssuers, type Issuers } from '../../app/services/tokenserver/proofs/issuers.ts';
+import { createTokenServer, type TokenServerOptions } from '../../app/services/tokenserver/server.ts';
+import { type AssertionVerifier, createAssertionVerifier } from '../../app/services/tokenserver/signature-verifier.ts';
 import type { Store } from '../../app/storage/open.ts';
-import { createAssigner } from '../../app/tokenserver/assigning.ts';
-import { createMinter } from '../../app/tokenserver/minting.ts';
-import { createBrowserIdAuthenticator } from '../../app/tokenserver/proofs/browserid.ts';
-import { createIssuers, type Issuers } from '../../app/tokenserver/proofs/issuers.ts';
-import { createTokenServer, type TokenServerOptions } from '../../app/tokenserver/server.ts';
-import { type AssertionVerifier, createAssertionVerifier } from '../../app/tokenserver/signature-verifier.ts';
-import { openEmbedded, temporaryFile } from '../storage/sql/temporary.ts';
+import { openEmbedded, temporaryFile } from '../app/storage/sql/temporary.ts';
 import { SILENT } from './store-fixture.ts';
 
 /** Higher than any test's concurrency. */

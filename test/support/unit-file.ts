@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-export const UNITS_FOLDER = 'app/units';
+export const UNITS_FOLDER = 'app/host/units';
 
 /** @returns the file names of all service units, for example `picl-idp-webhead.service`. */
 export function serviceNames(): readonly string[] {

@@ -1,6 +1,6 @@
 /** Gives a run its progress output and its cleanups, which run however it ends. */
 
-import { explain } from '../../app/operator/explain.ts';
+import { explain } from '../../app/cli/explain.ts';
 import { escapeForTerminal } from '../../app/platform/terminal-text.ts';
 import type { RunContext } from './targets/target.ts';
 

@@ -1,10 +1,10 @@
 /** One run: sets up the target, starts generators, probes and faults, and turns what they report into a result. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { explain } from '../../app/cli/explain.ts';
 import type { GeneratorLine, Plan, ReadyLine, SliceLine } from '../../app/loadtest/plan.ts';
-import { explain } from '../../app/operator/explain.ts';
+import { tryGit } from '../../cli/git.ts';
 import { criteriaOf } from '../../regions/criteria.ts';
-import { tryGit } from '../git.ts';
 import { injectFaults, type PlannedFault } from './faults.ts';
 import { createMeasurements, percentilesOf, periodsOf, summarizePeriod, timelineOf } from './measurements.ts';
 import { formatDuration } from './options.ts';

@@ -5,9 +5,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { explain } from '../../app/operator/explain.ts';
-import { readAssembly, stacksOf } from '../../operator/assembly.ts';
-import { priceEnvironment } from '../../operator/cost/price-environment.ts';
+import { explain } from '../../app/cli/explain.ts';
+import { readAssembly, stacksOf } from '../../cli/assembly.ts';
+import { priceEnvironment } from '../../cli/cost/price-environment.ts';
 import { instanceTypeFacts } from '../../regions/aws-facts.ts';
 import { criteriaOf } from '../../regions/criteria.ts';
 import { twoRegionsOf } from '../../regions/derived.ts';
@@ -53,7 +53,7 @@ export async function priceProduction(): Promise<Evidence['cost']> {
   try {
     const { budgetDollarsAMonth } = loadEnvironment(environment);
     const assembly = join(folder, 'assembly');
-    const synth = [...process.execArgv, join(import.meta.dirname, '../synth.ts'), '--output', assembly];
+    const synth = [...process.execArgv, join(import.meta.dirname, '../../cli/synth.ts'), '--output', assembly];
     await promisify(execFile)(process.execPath, synth);
     const price = priceEnvironment(stacksOf(readAssembly(assembly), environment), { requestsPerSecond });
     if (price.unknown.length > 0) return `no price is known for ${price.unknown.map(({ type }) => type).join(', ')}`;

@@ -6,12 +6,12 @@
 import { randomInt } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { Command, InvalidArgumentError } from 'commander';
-import { explain } from '../../app/operator/explain.ts';
+import { explain } from '../../app/cli/explain.ts';
+import { startTestCluster, useTestCluster } from './cluster/use-cluster.ts';
 import { COMMAND_MARK } from './environment/commands.ts';
 import { openEnvironment } from './environment/environment.ts';
-import { startTestCluster, useTestCluster } from './ring/use-ring.ts';
-import { SCENARIOS } from './rows/all.ts';
-import { formatScenarioReport, runScenario, type ScenarioReport } from './run-rows.ts';
+import { formatScenarioReport, runScenario, type ScenarioReport } from './run-scenario.ts';
+import { SCENARIOS } from './scenarios/all.ts';
 
 const NAMES = SCENARIOS.map(({ name }) => name);
 

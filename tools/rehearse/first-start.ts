@@ -4,12 +4,12 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { type AssembledStack, asObject } from '../../cli/assembly.ts';
 import { internalName } from '../../lib/names.ts';
 import { CQL_PORT } from '../../lib/ports.ts';
-import { type AssembledStack, asObject } from '../../operator/assembly.ts';
 import type { Environment } from '../../regions/schema.ts';
-import { restoreSecrets, startCassandraNodes } from './kept.ts';
 import type { Rehearsal } from './rehearsal.ts';
+import { restoreSecrets, startCassandraNodes } from './saved-state.ts';
 import type { EmulatedAccount } from './world.ts';
 
 /** How many Cassandra nodes start concurrently after the first. Five covers all remaining nodes of two regions. */

@@ -9,7 +9,7 @@ import { Agent, fetch as fetchBy } from 'undici';
 import { type BrowserIdKeyPair, makeBackedAssertion, makeBrowserIdKeyPair } from '../../app/client/browserid.ts';
 import { type AccountsClient, createAccountsClient } from '../../app/client/client.ts';
 import { deriveSyncKey } from '../../app/client/scoped-keys.ts';
-import { SYNC_SCOPE } from '../../app/oauth/scopes.ts';
+import { SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
 import { lastMailOf } from '../prove/services/mailbox.ts';
 
 const FIREFOX = '5882386c6d801776';

@@ -1,24 +1,24 @@
 /** Wires the emulated services into an empty AWS account. `first-start.ts` then deploys an environment into it. */
 
-import { explain } from '../../app/operator/explain.ts';
-import { type AssembledStack, accountAndRegionOf } from '../../operator/assembly.ts';
+import { explain } from '../../app/cli/explain.ts';
+import { type AssembledStack, accountAndRegionOf } from '../../cli/assembly.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { startMoto } from '../moto/moto.ts';
 import { createDeployment } from '../trial/deploy.ts';
 import { prepareAccount } from '../trial/try-deploy.ts';
-import { createRehearsalCa } from './authority.ts';
+import { startAcmeCa } from './acme-ca.ts';
 import { type Aws, openAws } from './aws/aws.ts';
-import { withInstanceCache } from './aws/remembered.ts';
-import { startLoadBalancers } from './balancers/balancers.ts';
-import { saveSecrets } from './kept.ts';
-import { openMachines } from './machines/machines.ts';
-import { type Dns, startDns } from './names/names.ts';
+import { withInstanceCache } from './aws/instance-cache.ts';
+import { createRehearsalCa } from './ca.ts';
+import { type Dns, startDns } from './dns/dns.ts';
+import { openMachines } from './instances/machines.ts';
+import { startLoadBalancers } from './load-balancers/load-balancers.ts';
 import { openNetwork } from './network/network.ts';
-import { type OperatorWorkstation, openOperatorWorkstation } from './operator-place.ts';
-import { startAcmeCa } from './public-authority.ts';
+import { startOpenSearchDomain } from './opensearch/search.ts';
+import { type OperatorWorkstation, openOperatorWorkstation } from './operator-workstation.ts';
 import { createRefreshes, type Refreshes } from './refresh/refresh.ts';
-import { configureSandbox } from './room.ts';
-import { startOpenSearchDomain } from './search/search.ts';
+import { configureSandbox } from './sandbox.ts';
+import { saveSecrets } from './saved-state.ts';
 import { createStacks, type RehearsedStacks } from './stacks.ts';
 import type { EmulatedAccount, LoadBalancers, Machines, Network } from './world.ts';
 

@@ -8,7 +8,7 @@ import { HTTPS_PORT, INBOX_PORT } from '../../lib/ports.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { type Credentials, signUpAndSync } from './journey.ts';
-import type { OperatorWorkstation } from './operator-place.ts';
+import type { OperatorWorkstation } from './operator-workstation.ts';
 import { INTERNET } from './world.ts';
 
 /** A placeholder. Token servers return this URL, but nothing connects to it. */

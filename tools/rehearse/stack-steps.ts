@@ -1,6 +1,6 @@
 /** Creates, updates, rolls back and deletes one stack, recording CloudFormation's statuses and events. */
 
-import type { AssembledStack } from '../../operator/assembly.ts';
+import type { AssembledStack } from '../../cli/assembly.ts';
 import type { Deployment, ResourceFailure } from '../trial/deploy.ts';
 import type { DeployedStack, StackEvent } from './aws/deployment.ts';
 

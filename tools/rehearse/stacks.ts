@@ -1,7 +1,7 @@
 /** Manages a rehearsal's stacks with CloudFormation semantics, on top of the deployment engine in `tools/trial`. */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { AssembledStack } from '../../operator/assembly.ts';
+import type { AssembledStack } from '../../cli/assembly.ts';
 import type { Deployment, ResourceFailure } from '../trial/deploy.ts';
 import { stacksInOrder } from '../trial/order.ts';
 import type { Deployment as Stacks } from './aws/deployment.ts';

@@ -7,16 +7,16 @@ import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { chownSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { readAssembly, stacksOf } from '../../operator/assembly.ts';
-import type { TemplatesOptions } from '../../operator/options.ts';
+import { readAssembly, stacksOf } from '../../cli/assembly.ts';
+import type { TemplatesOptions } from '../../cli/options.ts';
 import { primaryRegion } from '../../regions/derived.ts';
 import { loadEnvironment } from '../../regions/environments.ts';
 import { installMoto } from '../moto/moto.ts';
 import { fetchOpenSearch } from '../opensearch/server.ts';
-import { lockRuntimeDirectory, RUNTIME_DIRECTORY, writePid } from './console/place.ts';
-import { readHost, unmetRequirements } from './host-needs.ts';
+import { lockRuntimeDirectory, RUNTIME_DIRECTORY, writePid } from './console/runtime-directory.ts';
+import { readHost, unmetRequirements } from './host-requirements.ts';
 import { prepareImages } from './images/images.ts';
-import { sandboxInitPid, startSandbox } from './room.ts';
+import { sandboxInitPid, startSandbox } from './sandbox.ts';
 
 export interface StartOptions extends TemplatesOptions {
   readonly environment: string;

@@ -2,17 +2,17 @@
 
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { explain } from '../../app/operator/explain.ts';
-import { readAssembly, stacksOf } from '../../operator/assembly.ts';
+import { explain } from '../../app/cli/explain.ts';
+import { readAssembly, stacksOf } from '../../cli/assembly.ts';
 import { servingRegions } from '../../regions/derived.ts';
 import { loadEnvironment } from '../../regions/environments.ts';
 import { createCommands } from './console/commands.ts';
-import { renderProgress, renderStatus } from './console/picture.ts';
 import { SOCKET, type Status } from './console/protocol.ts';
+import { renderProgress, renderStatus } from './console/render-status.ts';
 import { serveConsole } from './console/server.ts';
 import { firstStart } from './first-start.ts';
 import { openRehearsal } from './rehearsal.ts';
-import { SHARED_FOLDER } from './room.ts';
+import { SHARED_FOLDER } from './sandbox.ts';
 
 const PROGRESS_INTERVAL_MS = 10_000;
 

@@ -1,6 +1,6 @@
 /** Compares the properties that a template declares with those that were read back. */
 
-import type { Properties } from '../../operator/assembly.ts';
+import type { Properties } from '../../cli/assembly.ts';
 import type { Difference } from './resource-registry.ts';
 
 /**

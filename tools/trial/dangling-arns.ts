@@ -3,7 +3,7 @@
  * fail only on first use.
  */
 
-import { asObject, type Properties } from '../../operator/assembly.ts';
+import { asObject, type Properties } from '../../cli/assembly.ts';
 import type { CreatedResource, Difference, ResourceRegistry } from './resource-registry.ts';
 
 interface NamedType {

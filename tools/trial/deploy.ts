@@ -3,9 +3,9 @@
  * dependency order.
  */
 
-import type { AssembledStack } from '../../operator/assembly.ts';
+import type { AssembledStack } from '../../cli/assembly.ts';
 import { type Moto, MotoRefused } from '../moto/moto.ts';
-import { type Account, createOrUpdate } from './make.ts';
+import { type Account, createOrUpdate } from './create-or-update.ts';
 import { dependenciesOf, resourcesInOrder, stacksInOrder } from './order.ts';
 import { createOutputs, NotMade, type Outputs } from './outputs.ts';
 import { removeObsoleteResources, removeStack } from './removal.ts';

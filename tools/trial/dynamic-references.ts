@@ -1,6 +1,6 @@
 /** Resolves CloudFormation dynamic references, such as `{{resolve:ssm:NAME}}` and `{{resolve:secretsmanager:NAME}}`. */
 
-import type { Properties, TemplateValue } from '../../operator/assembly.ts';
+import type { Properties, TemplateValue } from '../../cli/assembly.ts';
 import { at, type ReadCall } from './handlers/resource-handler.ts';
 
 const REFERENCE = /\{\{resolve:([a-z0-9-]+):([^}]+)\}\}/g;

@@ -5,8 +5,8 @@ import { differencesOf } from './compare.ts';
 import { danglingArns } from './dangling-arns.ts';
 import { HANDLERS } from './handlers/all.ts';
 import type { ReadCall } from './handlers/resource-handler.ts';
+import { cachedReader } from './resource-context.ts';
 import type { CreatedResource, Difference, ResourceRegistry } from './resource-registry.ts';
-import { cachedReader } from './site.ts';
 
 /** An environment's `tags` are in every taggable resource, but most services do not return tags with the resource. */
 const TAG_PROPERTIES = [

@@ -1,6 +1,6 @@
 /** Sorts stacks, and the resources within a stack, into dependency order. */
 
-import { type AssembledStack, asObject, type Template, type TemplateValue } from '../../operator/assembly.ts';
+import { type AssembledStack, asObject, type Template, type TemplateValue } from '../../cli/assembly.ts';
 import { attributeParts } from './evaluate.ts';
 
 /** Returns stacks in the order that `cdk deploy` uses. */

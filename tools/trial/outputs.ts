@@ -1,6 +1,6 @@
 /** Exports and outputs of stacks, available once their stack is deployed. */
 
-import { type AssembledStack, asObject, type TemplateValue } from '../../operator/assembly.ts';
+import { type AssembledStack, asObject, type TemplateValue } from '../../cli/assembly.ts';
 import { evaluate, type Scope } from './evaluate.ts';
 
 /** A value is unavailable because the resource that it depends on failed. */

@@ -1,7 +1,7 @@
 /** Deletes a stack's resources in reverse creation order, as CloudFormation does. */
 
-import { type AssembledStack, asArray, asObject, type Properties } from '../../operator/assembly.ts';
-import type { Account } from './make.ts';
+import { type AssembledStack, asArray, asObject, type Properties } from '../../cli/assembly.ts';
+import type { Account } from './create-or-update.ts';
 import { resourcesInOrder } from './order.ts';
 import type { CreatedResource } from './resource-registry.ts';
 

@@ -1,6 +1,6 @@
 /** Formats the result of a trial deployment: resource counts, errors and differences per stack. */
 
-import type { AssembledStack } from '../../operator/assembly.ts';
+import type { AssembledStack } from '../../cli/assembly.ts';
 import type { Deployed, ResourceFailure } from './deploy.ts';
 import type { Inspected } from './inspect.ts';
 import type { Coverage } from './resource-registry.ts';

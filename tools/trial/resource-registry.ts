@@ -1,6 +1,6 @@
 /** The resources that a deploy has created, by logical id and by physical id. */
 
-import type { Properties, StackResource } from '../../operator/assembly.ts';
+import type { Properties, StackResource } from '../../cli/assembly.ts';
 
 /**
  * How thoroughly a resource was tested.

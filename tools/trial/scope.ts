@@ -1,13 +1,13 @@
 /** Builds the scope in which a stack's intrinsic functions look up resources, parameters, exports and conditions. */
 
 import { randomUUID } from 'node:crypto';
-import type { AssembledStack, Properties, TemplateValue } from '../../operator/assembly.ts';
+import type { AssembledStack, Properties, TemplateValue } from '../../cli/assembly.ts';
 import type { Moto } from '../moto/moto.ts';
 import type { Scope } from './evaluate.ts';
 import type { ReadCall } from './handlers/resource-handler.ts';
 import { NotMade, type Outputs } from './outputs.ts';
+import { cachedReader } from './resource-context.ts';
 import type { ResourceRegistry } from './resource-registry.ts';
-import { cachedReader } from './site.ts';
 
 interface ScopeDeps {
   readonly moto: Moto;

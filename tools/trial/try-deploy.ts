@@ -1,6 +1,6 @@
 /** Runs a trial deployment: prepares the account, creates the resources and compares them with the templates. */
 
-import type { AssembledStack } from '../../operator/assembly.ts';
+import type { AssembledStack } from '../../cli/assembly.ts';
 import { BAKE_COMMAND, NOT_BAKED_RULE } from '../../regions/baked-images.ts';
 import type { Moto } from '../moto/moto.ts';
 import { deploy } from './deploy.ts';

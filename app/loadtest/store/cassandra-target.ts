@@ -1,10 +1,10 @@
 /** Seeds Cassandra with plain writes, which cost a fraction of the conditional writes (LWTs) of a sign-up. */
 
 import { readRow } from '../../storage/cassandra/claims.ts';
+import type { CassandraClient, NamedValues } from '../../storage/cassandra/client.ts';
 import * as columns from '../../storage/cassandra/columns.ts';
 import { NO_EXPIRY_SECONDS, REVOCATION_SECONDS, SESSION_SECONDS } from '../../storage/cassandra/lifetimes.ts';
 import { inserted, namesOf } from '../../storage/cassandra/mapping.ts';
-import type { CassandraClient, NamedValues } from '../../storage/cassandra/ring-client.ts';
 import { DEVICE_OF_SESSION, STATEMENTS } from '../../storage/cassandra/statements.ts';
 import type { SeededRecords, SeedTarget } from './seed.ts';
 

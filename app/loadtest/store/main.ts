@@ -1,9 +1,9 @@
 /** The load test commands that access the store directly. They print one JSON object per line. */
 
 import { parseArgs } from 'node:util';
-import { readDbwriterConfig } from '../../dbwriter/config.ts';
 import { describeError } from '../../platform/log-errors.ts';
 import { readSecret } from '../../platform/secrets.ts';
+import { readDbwriterConfig } from '../../services/dbwriter/config.ts';
 import { seededAccounts } from '../seeded-accounts.ts';
 import { probe } from './probe.ts';
 import { seed } from './seed.ts';

@@ -1,8 +1,8 @@
 /** Measures replication lag: each region's probe writes one row a second, and polls its own replicas for the rows of the others. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { CassandraClient } from '../../storage/cassandra/client.ts';
 import { mailValues, queuedMail } from '../../storage/cassandra/columns.ts';
-import type { CassandraClient } from '../../storage/cassandra/ring-client.ts';
 import { STATEMENTS } from '../../storage/cassandra/statements.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import type { QueuedMail } from '../../storage/mail-ports.ts';

@@ -2,11 +2,11 @@
 
 import { hash, randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { xorBytes } from '../../accounts/key-bundle.ts';
-import { type SealingKeyring, sealHawkKey, storedTokenId } from '../../accounts/sealing.ts';
-import { deriveToken } from '../../accounts/tokens.ts';
-import { stretchPassword } from '../../accounts/verifier.ts';
-import { makeCode, sealSecrets } from '../../dbwriter/commands/account-secrets.ts';
+import { xorBytes } from '../../domain/accounts/key-bundle.ts';
+import { type SealingKeyring, sealHawkKey, storedTokenId } from '../../domain/accounts/sealing.ts';
+import { deriveToken } from '../../domain/accounts/tokens.ts';
+import { stretchPassword } from '../../domain/accounts/verifier.ts';
+import { makeCode, sealSecrets } from '../../services/dbwriter/commands/account-secrets.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import type { DeviceWithSession, SealedAccountRecord } from '../../storage/records.ts';
 import type { SeededAccounts } from '../seeded-accounts.ts';

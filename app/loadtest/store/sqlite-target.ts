@@ -1,7 +1,7 @@
 /** Seeds a SQLite file, also while a dbwriter uses it: each batch is one short transaction. */
 
 import { DatabaseSync, type StatementSync } from 'node:sqlite';
-import { accountRow } from '../../storage/sql/account-steps.ts';
+import { accountRow } from '../../storage/sql/account-operations.ts';
 import type { Tables } from '../../storage/sql/schema.ts';
 import type { SeedTarget } from './seed.ts';
 

@@ -2,15 +2,15 @@
 
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type { SealingKeyring } from '../../accounts/sealing.ts';
-import type { DbwriterConfig } from '../../dbwriter/config.ts';
-import { readKeyring } from '../../dbwriter/keyring.ts';
-import { OPERATORS_FILE, operatorsFileSchema } from '../../operator/operators-file.ts';
+import { OPERATORS_FILE, operatorsFileSchema } from '../../cli/operators-file.ts';
+import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
 import { isLoopback, withoutBrackets } from '../../platform/addresses.ts';
 import { createLogger } from '../../platform/log.ts';
 import { readJsonSecret } from '../../platform/secrets.ts';
-import { connectCassandra } from '../../storage/cassandra/open-ring.ts';
-import type { CassandraClient } from '../../storage/cassandra/ring-client.ts';
+import type { DbwriterConfig } from '../../services/dbwriter/config.ts';
+import { readKeyring } from '../../services/dbwriter/keyring.ts';
+import type { CassandraClient } from '../../storage/cassandra/client.ts';
+import { connectCassandra } from '../../storage/cassandra/connect.ts';
 import { storeOf } from '../../storage/settings.ts';
 import { createCassandraTarget } from './cassandra-target.ts';
 import type { SeedTarget } from './seed.ts';

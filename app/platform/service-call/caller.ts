@@ -7,11 +7,11 @@ import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { getCACertificates } from 'node:tls';
 import { createFailoverPool, type FailoverPoolOptions } from '../failover/pool.ts';
-import { processMetrics } from '../figures.ts';
 import { writeHawkHeader } from '../hawk/header.ts';
 import { hawkMac, hawkPayloadHash, portOf } from '../hawk/mac.ts';
 import { parseBoundedJson } from '../json-depth.ts';
 import type { Log } from '../log.ts';
+import { processMetrics } from '../metrics.ts';
 import { currentRequestId, REQUEST_ID_HEADER } from '../request-id.ts';
 import type { PairSecrets } from '../secrets.ts';
 

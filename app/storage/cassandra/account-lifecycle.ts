@@ -4,14 +4,14 @@ import { StoreUnavailable } from '../errors.ts';
 import type { AccountKey, AccountStore } from '../ports.ts';
 import type { SealedAccountRecord } from '../records.ts';
 import { readRow } from './claims.ts';
+import type { Row } from './client.ts';
 import { hasEnded, isLive, NO_UID, newAccountValues, numberOf, textOf } from './columns.ts';
-import type { ChangeState, Lwt, Statement } from './decision.ts';
-import { deleteAccountMessages } from './device-command-steps.ts';
-import { writeDeletedEntry, writePendingEntry, writePermanentEntry } from './directory.ts';
+import { deleteAccountMessages } from './device-command-operations.ts';
 import type { EventFeed } from './events.ts';
-import type { Row } from './ring-client.ts';
+import type { ChangeState, Lwt, Statement } from './lwt.ts';
+import { retryUntilDone, runLwt, type StoreContext } from './operation.ts';
 import { STATEMENTS } from './statements.ts';
-import { retryUntilDone, runLwt, type StoreContext } from './step.ts';
+import { writeDeletedEntry, writePendingEntry, writePermanentEntry } from './uid-index.ts';
 
 /** Maximum LWT attempts when concurrent writers keep changing the row. */
 const MAX_ATTEMPTS = 5;

@@ -1,10 +1,10 @@
 /** Reads an account's row (its claim): locally first, then globally if the local result is not conclusive. */
 
-import type { Hex } from '../../accounts/hex.ts';
+import type { Hex } from '../../domain/accounts/hex.ts';
 import type { Requester } from '../ports.ts';
+import type { CassandraClient, NamedValues, Row } from './client.ts';
 import { hasEnded, isLive, textOf } from './columns.ts';
 import type { Confirmations } from './confirmation.ts';
-import type { CassandraClient, NamedValues, Row } from './ring-client.ts';
 import { STATEMENTS } from './statements.ts';
 
 export interface ReadingContext {

@@ -1,7 +1,7 @@
 /** Column mappings between records and Cassandra rows. Null is stored as an empty string or 0. */
 
-import type { Hex } from '../../accounts/hex.ts';
-import type { VerifierVersion } from '../../accounts/verifier.ts';
+import type { Hex } from '../../domain/accounts/hex.ts';
+import type { VerifierVersion } from '../../domain/accounts/verifier.ts';
 import type {
   AccountEvent,
   AccountRecord,
@@ -12,6 +12,7 @@ import type {
   SealedAccountRecord,
   SessionRecord,
 } from '../records.ts';
+import type { NamedValues, Row } from './client.ts';
 import {
   flag,
   json,
@@ -25,7 +26,6 @@ import {
   writes,
   writesPartial,
 } from './mapping.ts';
-import type { NamedValues, Row } from './ring-client.ts';
 
 /** The uid in a row without an account. */
 export const NO_UID = '00000000-0000-0000-0000-000000000000';

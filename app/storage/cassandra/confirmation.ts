@@ -6,9 +6,9 @@
 import { createRateLimit } from '../../platform/rate-limit.ts';
 import { StoreUnavailable } from '../errors.ts';
 import type { Requester } from '../ports.ts';
+import type { CassandraClient, Row, Values } from './client.ts';
 import { cassandraUnavailable } from './errors.ts';
 import type { Fences } from './fences.ts';
-import type { CassandraClient, Row, Values } from './ring-client.ts';
 
 /**
  * Both methods throw StoreUnavailable if a limit is reached or another region does not respond. If there is no other

@@ -6,12 +6,12 @@
 import { randomBytes } from 'node:crypto';
 import { StoreUnavailable } from '../errors.ts';
 import type { AccountEvent, StoredAccountEvent } from '../records.ts';
+import type { CassandraClient, Row } from './client.ts';
 import { eventValues, isLive, numberOf, storedEvent, textOf } from './columns.ts';
-import { catchUnavailable } from './decision.ts';
 import { EVENT_SECONDS } from './lifetimes.ts';
-import type { CassandraClient, Row } from './ring-client.ts';
+import { catchUnavailable } from './lwt.ts';
+import { deadlineOf, type StoreContext } from './operation.ts';
 import { STATEMENTS } from './statements.ts';
-import { deadlineOf, type StoreContext } from './step.ts';
 
 export interface EventFeed {
   /**

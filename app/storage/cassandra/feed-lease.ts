@@ -3,8 +3,8 @@
 import type { AccountStore } from '../ports.ts';
 import { readRow } from './claims.ts';
 import { numberOf, textOf } from './columns.ts';
+import { type StoreContext, swapRow } from './operation.ts';
 import { STATEMENTS } from './statements.ts';
-import { type StoreContext, swapRow } from './step.ts';
 
 const { readFeedReader: read, createFeedReader: create, changeFeedReader: change } = STATEMENTS;
 

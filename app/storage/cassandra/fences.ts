@@ -1,7 +1,7 @@
 /** Polls `picl.fences` for the region that an operator has fenced (declared lost). */
 
 import type { Log } from '../../platform/log.ts';
-import type { CassandraClient } from './ring-client.ts';
+import type { CassandraClient } from './client.ts';
 
 /** The fence state from the last successful read, however old. */
 export interface Fences {

@@ -4,15 +4,15 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import { isExpiredSignUp } from '../../accounts/sign-up-marks.ts';
+import { isExpiredSignUp } from '../../domain/accounts/sign-up-marks.ts';
 import { StoreUnavailable } from '../errors.ts';
 import type { AccountStore, PruneOptions } from '../ports.ts';
 import { readRow } from './claims.ts';
+import type { CassandraClient, Row } from './client.ts';
 import { hasEnded, isLive, numberOf, textOf } from './columns.ts';
-import { clearEntry, repairEntry, toPermanentEntry } from './directory.ts';
-import { isPurgeable, purgeDeletedAccount } from './ended-accounts.ts';
-import type { CassandraClient, Row } from './ring-client.ts';
+import { isPurgeable, purgeDeletedAccount } from './deleted-accounts.ts';
 import { STATEMENTS } from './statements.ts';
+import { clearEntry, repairEntry, toPermanentEntry } from './uid-index.ts';
 
 type JanitorClient = Pick<CassandraClient, 'read' | 'write' | 'decide' | 'timestamp'>;
 /** Processes one row. @returns whether it wrote anything. */

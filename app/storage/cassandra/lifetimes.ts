@@ -1,6 +1,6 @@
 /** TTLs of Cassandra rows, in seconds. A revocation marker always outlives the rows that it revokes. */
 
-import { DEVICE_COMMAND_LIFETIME_MS, MAIL_LIFETIME_MS, TOKEN_LIFETIME_MS } from '../../accounts/lifetimes.ts';
+import { DEVICE_COMMAND_LIFETIME_MS, MAIL_LIFETIME_MS, TOKEN_LIFETIME_MS } from '../../domain/accounts/lifetimes.ts';
 import type { OneTimeTokenKind } from '../records.ts';
 
 const MINUTE = 60;

@@ -3,7 +3,7 @@
  * declarations.
  */
 
-import type { NamedValues, Row, Value } from './ring-client.ts';
+import type { NamedValues, Row, Value } from './client.ts';
 
 export interface Column<Field> {
   readonly name: string;

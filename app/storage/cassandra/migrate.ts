@@ -5,10 +5,10 @@
 
 import { randomUUID } from 'node:crypto';
 import { StoreUnavailable } from '../errors.ts';
+import { type Statement, tryLwt, watchHeartbeats } from './lock-heartbeat.ts';
 import { digestOf, MIGRATIONS, type Migration, titleOf } from './migrations/list.ts';
 import { type AgreementOptions, awaitAgreement } from './schema-agreement.ts';
 import { checkMigrationHistory, recordedMigrations, type SchemaReader, SchemaRefused } from './schema-version.ts';
-import { type Statement, tryLwt, watchHeartbeats } from './signs-of-life.ts';
 
 /** A connection to one Cassandra node, with a role that may change the schema. */
 export interface SchemaSession extends SchemaReader {

@@ -14,6 +14,7 @@ import {
   type SessionRecord,
 } from '../records.ts';
 import { claimByEmail, claimByUid, claimOfToken, findRow, type ReadingContext, readRow } from './claims.ts';
+import type { CassandraClient, Row } from './client.ts';
 import {
   accountRecord,
   createdSessionRecord,
@@ -28,8 +29,7 @@ import {
 } from './columns.ts';
 import type { Confirmations } from './confirmation.ts';
 import { cassandraUnavailable } from './errors.ts';
-import { createMailReader } from './mail-steps.ts';
-import type { CassandraClient, Row } from './ring-client.ts';
+import { createMailReader } from './mail-operations.ts';
 import { STATEMENTS } from './statements.ts';
 
 /** Concurrent session reads per list. */

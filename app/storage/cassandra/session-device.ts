@@ -3,18 +3,18 @@
  * between concurrent writers.
  */
 
-import type { Hex } from '../../accounts/hex.ts';
+import type { Hex } from '../../domain/accounts/hex.ts';
 import { StoreUnavailable } from '../errors.ts';
 import type { DeviceRecord, SessionRecord } from '../records.ts';
 import { readRow } from './claims.ts';
+import type { NamedValues, Row } from './client.ts';
 import { deviceWrittenAt, liveDeviceRecord, numberOf, sessionRecord, textOf } from './columns.ts';
-import type { Lwt, LwtOutcome } from './decision.ts';
 import { REVOCATION_SECONDS } from './lifetimes.ts';
+import type { Lwt, LwtOutcome } from './lwt.ts';
 import { readsSeen } from './mapping.ts';
+import { requesterFor, runLwt, type StoreContext } from './operation.ts';
 import { isHeldBy } from './reader.ts';
-import type { NamedValues, Row } from './ring-client.ts';
 import { DEVICE_OF_SESSION, STATEMENTS } from './statements.ts';
-import { requesterFor, runLwt, type StoreContext } from './step.ts';
 
 /**
  * A session is claimed just before its device is written. A claim this old that has no device was left by a crashed

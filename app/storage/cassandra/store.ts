@@ -7,19 +7,19 @@ import { randomUUID } from 'node:crypto';
 import type { AssignmentStore } from '../assignment-ports.ts';
 import type { AccountStore } from '../ports.ts';
 import { createAccountLifecycle } from './account-lifecycle.ts';
-import { createAccountOperations } from './account-steps.ts';
-import { createAssignmentOperations } from './assignments/assignment-steps.ts';
-import { createDeviceCommandOperations } from './device-command-steps.ts';
-import { createDeviceOperations } from './device-steps.ts';
+import { createAccountOperations } from './account-operations.ts';
+import { createAssignmentOperations } from './assignments/assignment-operations.ts';
+import { createDeviceCommandOperations } from './device-command-operations.ts';
+import { createDeviceOperations } from './device-operations.ts';
 import { createEventFeed } from './events.ts';
 import { createFeedLease } from './feed-lease.ts';
 import { createJanitor } from './janitor.ts';
-import { createLimitOperations } from './limit-steps.ts';
-import { createMailOperations } from './mail-steps.ts';
+import { createLimitOperations } from './limit-operations.ts';
+import { createMailOperations } from './mail-operations.ts';
+import type { StoreContext } from './operation.ts';
 import { createCassandraReader } from './reader.ts';
-import { createSessionOperations } from './session-steps.ts';
-import type { StoreContext } from './step.ts';
-import { createTokenOperations } from './token-steps.ts';
+import { createSessionOperations } from './session-operations.ts';
+import { createTokenOperations } from './token-operations.ts';
 
 /** An operation takes longer only if the cluster is partitioned or overloaded, and by then the caller has timed out. */
 const OPERATION_TIMEOUT_MS = 4000;

@@ -1,7 +1,7 @@
 /** Commands that token servers use to assign users to storage nodes and to revoke their credentials. */
 
 import * as z from 'zod';
-import { REFUSALS } from '../../assignments/decide-user.ts';
+import { REFUSALS } from '../../domain/assignments/decide-user.ts';
 import { outcomeSchema } from './values.ts';
 
 /** An integer of up to 63 bits. It is sent as a string, because JSON parsers would round it. */

@@ -1,7 +1,7 @@
 /** Commands for OAuth authorization codes and refresh tokens. */
 
 import * as z from 'zod';
-import { codeGrant } from '../../oauth/authorization-code.ts';
+import { codeGrant } from '../../domain/oauth/authorization-code.ts';
 import { hawkProof, hexBytes, outcomeSchema, requestContext, token, uid } from './values.ts';
 
 export const oauthCommands = {

@@ -4,10 +4,10 @@
  */
 
 import type { Transaction } from 'kysely';
-import { revokeServiceCredentials } from '../end-credentials.ts';
 import type { AccountStore } from '../ports.ts';
 import type { AccountEvent, StoredAccountEvent } from '../records.ts';
-import { credentialOperationsIn } from './assignments/user-steps.ts';
+import { revokeServiceCredentials } from '../revoke-credentials.ts';
+import { credentialOperationsIn } from './assignments/user-operations.ts';
 import type { Database, Tables } from './schema.ts';
 import type { SqlStoreContext } from './store.ts';
 

@@ -1,10 +1,10 @@
 /** Deletes expired rows from a SQL store, in small batches so that writes are not blocked for long. */
 
-import { DEVICE_COMMAND_LIFETIME_MS, MAIL_LIFETIME_MS, TOKEN_LIFETIME_MS } from '../../accounts/lifetimes.ts';
-import { MARKED_CODE_PATTERN, UNVERIFIED_LIFETIME_MS } from '../../accounts/sign-up-marks.ts';
+import { DEVICE_COMMAND_LIFETIME_MS, MAIL_LIFETIME_MS, TOKEN_LIFETIME_MS } from '../../domain/accounts/lifetimes.ts';
+import { MARKED_CODE_PATTERN, UNVERIFIED_LIFETIME_MS } from '../../domain/accounts/sign-up-marks.ts';
 import type { PruneOptions } from '../ports.ts';
 import type { OneTimeTokenKind } from '../records.ts';
-import { softDeleteAccount } from './account-steps.ts';
+import { softDeleteAccount } from './account-operations.ts';
 import type { Database } from './schema.ts';
 
 const MINUTE_MS = 60_000;

@@ -1,7 +1,7 @@
 /** Kysely types for the SQL tables. Columns are named after record fields, so that rows need no mapping. */
 
 import type { Generated, Kysely } from 'kysely';
-import type { VerifierVersion } from '../../accounts/verifier.ts';
+import type { VerifierVersion } from '../../domain/accounts/verifier.ts';
 import type { DeviceCommandRecord, DeviceRecord, LimitRecord, OneTimeTokenRecord, SessionRecord } from '../records.ts';
 
 export interface AccountRow {

@@ -2,20 +2,20 @@
 
 import type { AssignmentStore } from '../assignment-ports.ts';
 import type { AccountStore } from '../ports.ts';
-import { createAccountOperations } from './account-steps.ts';
-import { createLeftDataOperations } from './assignments/left-data-steps.ts';
-import { createNodeOperations } from './assignments/node-steps.ts';
+import { createAccountOperations } from './account-operations.ts';
+import { createLeftDataOperations } from './assignments/left-data-operations.ts';
+import { createNodeOperations } from './assignments/node-operations.ts';
 import { createAssignmentReader } from './assignments/reader.ts';
-import { createUserOperations } from './assignments/user-steps.ts';
-import { createDeviceCommandOperations } from './device-command-steps.ts';
-import { createDeviceOperations } from './device-steps.ts';
+import { createUserOperations } from './assignments/user-operations.ts';
+import { createDeviceCommandOperations } from './device-command-operations.ts';
+import { createDeviceOperations } from './device-operations.ts';
 import type { SqlConnection } from './dialect/dialect.ts';
 import { readEvents, takeFeed } from './events.ts';
-import { createLimitOperations } from './limit-steps.ts';
-import { createMailOperations } from './mail-steps.ts';
+import { createLimitOperations } from './limit-operations.ts';
+import { createMailOperations } from './mail-operations.ts';
 import { pruneRows } from './prune.ts';
 import { createSqlReader } from './reader.ts';
-import { createTokenOperations } from './token-steps.ts';
+import { createTokenOperations } from './token-operations.ts';
 import { withStoreErrors } from './unavailable.ts';
 
 export interface SqlStoreContext {

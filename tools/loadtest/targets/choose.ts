@@ -1,6 +1,6 @@
 /** Turns the value of `--target` into a target. */
 
-import { serviceUrlOf } from '../../../app/operator/options.ts';
+import { serviceUrlOf } from '../../../app/cli/options.ts';
 import { regionalName } from '../../../lib/names.ts';
 import { loadEnvironmentsWithoutImages } from '../../../regions/environments.ts';
 import { environmentTarget } from './environment.ts';

@@ -2,7 +2,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { bounded, using } from '../../../app/operator/aws.ts';
+import { bounded, using } from '../../../app/cli/aws.ts';
 import { instanceTypeFacts } from '../../../regions/aws-facts.ts';
 import type { Group } from './auto-scaling.ts';
 

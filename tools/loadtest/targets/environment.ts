@@ -1,11 +1,11 @@
 /** An environment as a target, on AWS or in the rehearsal: generators and seeding run on its own instances. */
 
-import { SYNC_SERVICE } from '../../../app/assignments/services.ts';
-import { addNode } from '../../../app/operator/assignments/nodes.ts';
+import { addNode } from '../../../app/cli/assignments/nodes.ts';
+import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
+import { requireAccount } from '../../../cli/account.ts';
+import { openPortSession } from '../../../cli/port-session.ts';
 import { accountsUrl, internalName, secretReference, tokensUrl } from '../../../lib/names.ts';
 import { INBOX_PORT } from '../../../lib/ports.ts';
-import { requireAccount } from '../../../operator/account.ts';
-import { openPortSession } from '../../../operator/port-session.ts';
 import { instanceTypeFacts } from '../../../regions/aws-facts.ts';
 import { primaryRegion, servingRegions, twoRegionsOf, witnessRegion } from '../../../regions/derived.ts';
 import type { Environment } from '../../../regions/schema.ts';

@@ -10,7 +10,7 @@ import { generateDsaPrivateKeyHex } from '../../../app/loadtest/assertion-maker.
 import { measureSpeed } from '../../../app/loadtest/speed.ts';
 import { isLoopback, withoutBrackets } from '../../../app/platform/addresses.ts';
 import { NO_TOKEN_SERVER_PATH } from '../../../app/platform/no-token-server.ts';
-import { buildForStart } from '../../start-release.ts';
+import { buildForStart } from '../../../cli/release/start-release.ts';
 import { countersBelow, cpuFromCounters } from './cpu.ts';
 import { type Needs, type Program, type RunContext, seed, type Target } from './target.ts';
 

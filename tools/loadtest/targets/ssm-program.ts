@@ -3,8 +3,8 @@
 import { randomBytes } from 'node:crypto';
 import { StringDecoder } from 'node:string_decoder';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { runCommand } from '../../../operator/run-command.ts';
-import { systemClock } from '../../../operator/this-process.ts';
+import { runCommand } from '../../../cli/run-command.ts';
+import { systemClock } from '../../../cli/this-process.ts';
 import type { Program, RunContext } from './target.ts';
 
 export const RELEASE = '/opt/picl-idp/release';

@@ -5,8 +5,8 @@ import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
-import type { ScenarioContext } from '../proof-row.ts';
-import { everyRegion, type TestNode } from '../ring/plan.ts';
+import { everyRegion, type TestNode } from '../cluster/plan.ts';
+import type { ScenarioContext } from '../scenario.ts';
 
 /** Prefix of command output in progress messages. */
 export const COMMAND_MARK = '> ';
@@ -35,7 +35,7 @@ export async function runOperatorCommand(
   const file = `${ring.file}.planned`;
   await writeFile(file, JSON.stringify({ ...ring.description, regions }));
   const begunAt = performance.now();
-  const program = ['--disable-warning=ExperimentalWarning', 'operator/picl-idp.ts'];
+  const program = ['--disable-warning=ExperimentalWarning', 'cli/picl-idp.ts'];
   const child = spawn(process.execPath, [...program, ...command.split(' '), '--ring', file]);
   createInterface({ input: child.stdout }).on('line', (line) => {
     progress(`${COMMAND_MARK}${line}`);

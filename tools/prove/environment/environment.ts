@@ -6,16 +6,16 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { pino } from 'pino';
 import { openStore, type Store } from '../../../app/storage/open.ts';
-import { fenceAndPrint } from '../../../operator/region/fence.ts';
-import { hintsHeldBy } from '../ring/management.ts';
-import type { TestCluster } from '../ring/ring.ts';
+import { fenceAndPrint } from '../../../cli/cassandra/region/fence.ts';
+import { hintsHeldBy } from '../cluster/management.ts';
+import type { TestCluster } from '../cluster/test-cluster.ts';
 import { type Services, startServices } from '../services/services.ts';
 import type { Random } from '../workload/random.ts';
 import { realClock, type Testbed } from '../workload/testbed.ts';
 import { withRetries } from '../workload/with-retries.ts';
 import { createKilling, type Killing, type KillingOptions } from './killing.ts';
 import { type Operator, openOperator } from './operator.ts';
-import { openWithShortTtls, type ShortTtlStore } from './short-clocks.ts';
+import { openWithShortTtls, type ShortTtlStore } from './short-ttls.ts';
 import { type Witness, witnessOf } from './witness.ts';
 
 export interface ScenarioEnvironment {

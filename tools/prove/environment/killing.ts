@@ -1,9 +1,9 @@
 /** Kills random Cassandra nodes with SIGKILL during a workload, at most one per region at a time. */
 
 import { setTimeout as wait } from 'node:timers/promises';
-import { unreachableFor } from '../ring/management.ts';
-import type { TestNode } from '../ring/plan.ts';
-import type { TestCluster } from '../ring/ring.ts';
+import { unreachableFor } from '../cluster/management.ts';
+import type { TestNode } from '../cluster/plan.ts';
+import type { TestCluster } from '../cluster/test-cluster.ts';
 import type { Random } from '../workload/random.ts';
 
 /** Maximum delay before a killed node is restarted. */

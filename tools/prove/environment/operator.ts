@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import type cassandraDriver from 'cassandra-driver';
 import { closableClient } from '../../../app/storage/cassandra/closable-client.ts';
-import type { TestCluster } from '../ring/ring.ts';
+import type { TestCluster } from '../cluster/test-cluster.ts';
 
 export interface Operator {
   /** Runs an idempotent statement, retrying while the cluster is busy. @returns the driver's raw rows. */

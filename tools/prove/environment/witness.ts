@@ -1,8 +1,8 @@
 /** Turns replication of claims to the test cluster's witness on and off. */
 
-import { dataCentresClause, describeReplication, readReplication } from '../../../app/operator/cluster/replication.ts';
-import type { Replication } from '../../../app/operator/cluster/ring-plan.ts';
-import type { TestCluster } from '../ring/ring.ts';
+import type { Replication } from '../../../app/cassandra/admin/cluster-plan.ts';
+import { dataCentresClause, describeReplication, readReplication } from '../../../app/cassandra/admin/replication.ts';
+import type { TestCluster } from '../cluster/test-cluster.ts';
 import type { Operator } from './operator.ts';
 
 const CLAIMS = 'picl_claims';

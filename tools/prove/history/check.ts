@@ -2,9 +2,9 @@
 
 import { claimViolations } from './claim-rules.ts';
 import type { History, Violation } from './history.ts';
-import { orderViolations } from './order.ts';
+import { orderViolations } from './linearizability.ts';
 import { passwordViolations } from './password-rules.ts';
-import { splitHistory } from './stories.ts';
+import { splitHistory } from './split.ts';
 import { tokenViolations } from './token-rules.ts';
 
 /** Returns all violations in a history, each with the operations involved. */

@@ -11,7 +11,7 @@ import {
   type Rule,
   type Violation,
 } from './history.ts';
-import { type AccountLog, namesOf, passwordWritesOf, removalsOf } from './stories.ts';
+import { type AccountLog, namesOf, passwordWritesOf, removalsOf } from './split.ts';
 import { isBefore, mayPrecede, readableFrom } from './timing.ts';
 
 export function claimViolations(log: AccountLog, history: History): readonly Violation[] {

@@ -11,7 +11,7 @@ import {
   type SeenAccount,
   type Violation,
 } from './history.ts';
-import { type AccountLog, namesOf, passwordWritesOf } from './stories.ts';
+import { type AccountLog, namesOf, passwordWritesOf } from './split.ts';
 import { readableFrom } from './timing.ts';
 
 export function passwordViolations(log: AccountLog, history: History): readonly Violation[] {

@@ -14,7 +14,7 @@ import {
   type TokenUse,
   type Violation,
 } from './history.ts';
-import { type AccountLog, namesOf, passwordWritesOf, removalsOf, type SplitHistory, type TokenLog } from './stories.ts';
+import { type AccountLog, namesOf, passwordWritesOf, removalsOf, type SplitHistory, type TokenLog } from './split.ts';
 import { isBefore, mayPrecede, readableFrom } from './timing.ts';
 
 /** An operation that revokes or consumes a token. */

@@ -1,10 +1,10 @@
 /** Steady background load in both regions during a fault: status polls, logins and certificate signing. */
 
-import { storedTokenId } from '../../../app/accounts/sealing.ts';
 import type { AccountsClient, BrowserIdPublicKey } from '../../../app/client/client.ts';
 import { deriveTokenKeys } from '../../../app/client/onepw.ts';
+import { storedTokenId } from '../../../app/domain/accounts/sealing.ts';
 import { clientOf, observeRequest, type RequestResult, retryAccountRequest } from './client.ts';
-import { PASSWORD } from './material.ts';
+import { PASSWORD } from './fixtures.ts';
 import type { Services } from './services.ts';
 
 const CLIENTS_PER_REGION = 5;

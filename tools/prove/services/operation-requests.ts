@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import type { AccountsClient, BrowserIdPublicKey } from '../../../app/client/client.ts';
 import type { AccountStore } from '../../../app/storage/ports.ts';
 import type { OperationName } from '../cases.ts';
-import { type MatrixFixtures, PASSWORD } from './material.ts';
+import { type MatrixFixtures, PASSWORD } from './fixtures.ts';
 
 interface RequestDeps {
   readonly client: AccountsClient;

@@ -10,8 +10,8 @@ import { join } from 'node:path';
 import { openDataFolder } from '../../../app/box/data-folder.ts';
 import { findPorts } from '../../../app/box/ports.ts';
 import type { Role } from '../../../app/box/roles.ts';
-import { buildPages } from '../../pages.ts';
-import type { TestCluster } from '../ring/ring.ts';
+import { buildPages } from '../../../cli/release/pages.ts';
+import type { TestCluster } from '../cluster/test-cluster.ts';
 import { type ServiceProcess, serviceProcess } from './process.ts';
 import { planRegion } from './settings.ts';
 
@@ -30,11 +30,11 @@ const ROOT = process.cwd();
 const LOOPBACK = 'http://127.0.0.1';
 const PROGRAMS: Readonly<Record<Role['name'], string>> = {
   'mail-sink': 'app/mail/sink/main.ts',
-  keysigner: 'app/keysigner/main.ts',
-  dbwriter: 'app/dbwriter/main.ts',
-  webhead: 'app/webhead/main.ts',
-  tokenserver: 'app/tokenserver/main.ts',
-  syncstorage: 'app/syncstorage/main.ts',
+  keysigner: 'app/services/keysigner/main.ts',
+  dbwriter: 'app/services/dbwriter/main.ts',
+  webhead: 'app/services/webhead/main.ts',
+  tokenserver: 'app/services/tokenserver/main.ts',
+  syncstorage: 'app/services/syncstorage/main.ts',
 };
 
 export async function startServices(ring: TestCluster, regions: readonly string[]): Promise<Services> {

@@ -3,8 +3,8 @@
 import type { DataFolder } from '../../../app/box/data-folder.ts';
 import { readBox } from '../../../app/box/options.ts';
 import { type BoxPorts, planBox, type Role } from '../../../app/box/roles.ts';
-import { ACCOUNTS_HOST } from '../ring/plan.ts';
-import type { TestCluster } from '../ring/ring.ts';
+import { ACCOUNTS_HOST } from '../cluster/plan.ts';
+import type { TestCluster } from '../cluster/test-cluster.ts';
 
 /** All regions share one public URL, because the Hawk MAC covers the host. */
 export const PUBLIC_URL = `http://${ACCOUNTS_HOST}`;

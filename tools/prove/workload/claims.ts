@@ -1,9 +1,9 @@
 /** A workload in which sign-ups for one email race from every region, some of them against a verification. */
 
-import { forEachConcurrent } from '../../../app/platform/each-of.ts';
+import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import type { Operation } from '../history/history.ts';
+import { createAccount, deleteAccount, readAccount, type SimulatedUser, verify } from './operations.ts';
 import { createRecorder } from './recorder.ts';
-import { createAccount, deleteAccount, readAccount, type SimulatedUser, verify } from './steps.ts';
 import type { Testbed, TestbedRegion } from './testbed.ts';
 
 /** Racers start within this window, which is shorter than an LWT. */

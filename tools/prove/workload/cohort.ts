@@ -3,8 +3,7 @@
  * sign out.
  */
 
-import { forEachConcurrent } from '../../../app/platform/each-of.ts';
-import type { Recorder } from './recorder.ts';
+import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import {
   createAccount,
   deleteAccount,
@@ -13,7 +12,8 @@ import {
   type SimulatedUser,
   setPassword,
   verify,
-} from './steps.ts';
+} from './operations.ts';
+import type { Recorder } from './recorder.ts';
 import type { Testbed } from './testbed.ts';
 
 const FATES = ['leaves', 'changes password', 'signs out', 'comes often', 'never comes again'] as const;

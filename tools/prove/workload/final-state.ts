@@ -1,6 +1,6 @@
 /** Reads the final state of a history: every account and token, in every region. */
 
-import { forEachConcurrent } from '../../../app/platform/each-of.ts';
+import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import type {
   FinalAccount,
   FinalState,
@@ -9,8 +9,8 @@ import type {
   SessionCreation,
   TokenCreation,
 } from '../history/history.ts';
+import { isSessionUsable, isTokenUsable, type UnrecordedUser } from './operations.ts';
 import { canLogIn, seenOf } from './passwords.ts';
-import { isSessionUsable, isTokenUsable, type UnrecordedUser } from './steps.ts';
 import type { Testbed, TestbedRegion } from './testbed.ts';
 import { withRetries } from './with-retries.ts';
 

@@ -3,8 +3,13 @@
  */
 
 import { hash } from 'node:crypto';
-import type { Hex } from '../../../app/accounts/hex.ts';
-import { openWithKeyring, SealBroken, type SealingKeyring, sealWithKeyring } from '../../../app/accounts/sealing.ts';
+import type { Hex } from '../../../app/domain/accounts/hex.ts';
+import {
+  openWithKeyring,
+  SealBroken,
+  type SealingKeyring,
+  sealWithKeyring,
+} from '../../../app/domain/accounts/sealing.ts';
 import type { NewPassword } from '../../../app/storage/ports.ts';
 import type { SealedAccountRecord } from '../../../app/storage/records.ts';
 import type { PasswordMark, SeenAccount } from '../history/history.ts';

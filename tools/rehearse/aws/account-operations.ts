@@ -2,10 +2,10 @@
  * Emulates account-level APIs (quotas, zones, caller identity) that moto lacks or that return another account's data.
  */
 
-import { asArray, asObject, type TemplateValue } from '../../../operator/assembly.ts';
+import { asArray, asObject, type TemplateValue } from '../../../cli/assembly.ts';
 import type { EmulatedAccount } from '../world.ts';
+import type { Operations } from './api-proxy.ts';
 import { stringListParameter, text } from './call.ts';
-import type { Operations } from './front.ts';
 import { zonesOf } from './zones.ts';
 
 /** Quota name and value by quota code. The values exceed what any of our environments needs. */

@@ -1,8 +1,8 @@
 /** Emulates EC2 GetConsoleOutput, which returns an instance's boot messages. */
 
 import type { Machines } from '../world.ts';
+import type { Operations } from './api-proxy.ts';
 import { text } from './call.ts';
-import type { Operations } from './front.ts';
 
 const READ_SECONDS_MAX = 10;
 /** The amount of console output that AWS retains. */

@@ -5,9 +5,9 @@ import { createHttpSink, SINK_STYLE } from '../../../app/mail/sink/http.ts';
 import { createMailboxes } from '../../../app/mail/sink/mailboxes.ts';
 import { readMail } from '../../../app/mail/sink/smtp.ts';
 import { createLogger } from '../../../app/platform/log.ts';
-import { asArray, asObject, type TemplateValue } from '../../../operator/assembly.ts';
+import { asArray, asObject, type TemplateValue } from '../../../cli/assembly.ts';
 import { INTERNET } from '../world.ts';
-import type { Operations } from './front.ts';
+import type { Operations } from './api-proxy.ts';
 
 const HTTP_PORT = 80;
 

@@ -1,6 +1,6 @@
 /** Evaluates whether IAM policy statements allow an action on a resource. */
 
-import { asArray, asObject, type Properties, type TemplateValue } from '../../../operator/assembly.ts';
+import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/assembly.ts';
 
 /** A permission that an API call requires. */
 export interface RequiredPermission {

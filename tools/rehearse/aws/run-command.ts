@@ -1,13 +1,13 @@
 /** Emulates SSM Run Command by running the script in the instance's container and returning its output. */
 
 import { randomUUID } from 'node:crypto';
-import { asArray, asObject, type TemplateValue } from '../../../operator/assembly.ts';
+import { asArray, asObject, type TemplateValue } from '../../../cli/assembly.ts';
 import { at } from '../../trial/handlers/resource-handler.ts';
 import type { CommandResult, EmulatedAccount, Machine, Machines } from '../world.ts';
-import type { Agents } from './agent.ts';
-import { AwsApiError } from './answer.ts';
+import type { Operations } from './api-proxy.ts';
 import { type AwsCall, stringListParameter, text } from './call.ts';
-import type { Operations } from './front.ts';
+import { AwsApiError } from './response.ts';
+import type { Agents } from './ssm-agent.ts';
 
 /** Simulates eventual consistency: a new invocation is not visible for this long. */
 const VISIBILITY_DELAY_MS = 400;

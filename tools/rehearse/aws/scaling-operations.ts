@@ -1,13 +1,13 @@
 /** Emulates the Auto Scaling APIs for instance refreshes and scaling activities, which moto lacks. */
 
-import { asArray, asObject } from '../../../operator/assembly.ts';
+import { asArray, asObject } from '../../../cli/assembly.ts';
 import { at } from '../../trial/handlers/resource-handler.ts';
-import { readGroups } from '../machines/auto-scaling.ts';
+import { readGroups } from '../instances/auto-scaling.ts';
 import type { Refresh, Refreshes } from '../refresh/refresh.ts';
 import type { EmulatedAccount } from '../world.ts';
-import { AwsApiError } from './answer.ts';
+import type { Operations } from './api-proxy.ts';
 import { type AwsCall, text } from './call.ts';
-import type { Operations } from './front.ts';
+import { AwsApiError } from './response.ts';
 
 const ACTIVITIES_MAX = 100;
 

@@ -5,10 +5,10 @@
 
 import { randomUUID } from 'node:crypto';
 import type { Machines } from '../world.ts';
-import type { Agents } from './agent.ts';
-import { AwsApiError } from './answer.ts';
+import type { Operations } from './api-proxy.ts';
 import { text } from './call.ts';
-import type { Operations } from './front.ts';
+import { AwsApiError } from './response.ts';
+import type { Agents } from './ssm-agent.ts';
 
 /** The prefix that the plugin expects before the instance name. */
 export const STREAM_PREFIX = 'rehearsal:';

@@ -2,10 +2,10 @@
 
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
 import { DELETE_COMPLETE } from '../stack-steps.ts';
-import { AwsApiError, type ResponseValue } from './answer.ts';
+import type { Operations } from './api-proxy.ts';
 import { type AwsCall, text } from './call.ts';
 import type { DeployedStack, Deployment, StackEvent } from './deployment.ts';
-import type { Operations } from './front.ts';
+import { AwsApiError, type ResponseValue } from './response.ts';
 
 interface StackDeps {
   readonly registry: ResourceRegistry;

@@ -3,8 +3,8 @@
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { RUNTIME_DIRECTORY } from './place.ts';
 import { type ConsoleRequest, type ConsoleResponse, SOCKET } from './protocol.ts';
+import { RUNTIME_DIRECTORY } from './runtime-directory.ts';
 
 /** @throws Error if no rehearsal is running or the request fails. */
 export async function sendConsoleRequest(request: ConsoleRequest, onLine: (line: string) => void): Promise<unknown> {

@@ -1,6 +1,6 @@
 /** Executes console requests against a running rehearsal. */
 
-import type { AssembledStack } from '../../../operator/assembly.ts';
+import type { AssembledStack } from '../../../cli/assembly.ts';
 import type { Environment } from '../../../regions/schema.ts';
 import type { LoggedCall } from '../aws/call-log.ts';
 import { INTER_REGION_DELAY_MS } from '../network/network.ts';

@@ -2,12 +2,12 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { resolveInstanceName } from '../machines/named.ts';
-import { sandboxEnvironment } from '../own-settings.ts';
-import { nsenterArguments } from '../room.ts';
+import { resolveInstanceName } from '../instances/instance-name.ts';
+import { nsenterArguments } from '../sandbox.ts';
+import { sandboxEnvironment } from '../sandbox-environment.ts';
 import { sendConsoleRequest } from './client.ts';
-import { readPid } from './place.ts';
 import type { Status } from './protocol.ts';
+import { readPid } from './runtime-directory.ts';
 
 const SHELL = ['/bin/bash'];
 const LOG_COMMAND = [

@@ -1,7 +1,7 @@
 /** Checks that the running instances can open exactly the connections that the flow matrix allows. */
 
-import { readTopology } from '../../topology/model.ts';
-import { readLoadBalancers } from '../balancers/declared.ts';
+import { readTopology } from '../../../cli/topology/model.ts';
+import { readLoadBalancers } from '../load-balancers/declared.ts';
 import { tryFlows, wrongAttempts } from '../network/flows.ts';
 import type { Rehearsal } from '../rehearsal.ts';
 import { DELETE_COMPLETE } from '../stack-steps.ts';

@@ -3,7 +3,7 @@
 import { rmSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';
 import { createInterface } from 'node:readline';
-import { explain } from '../../../app/operator/explain.ts';
+import { explain } from '../../../app/cli/explain.ts';
 import { type ConsoleRequest, type ConsoleResponse, requestSchema } from './protocol.ts';
 
 export type Commands = (request: ConsoleRequest, say: (line: string) => void) => Promise<unknown>;

@@ -1,6 +1,6 @@
 #!/bin/bash
 # Boots a root file system in a container without network access, runs a script in it, and exits with its status.
-# The root file system is not modified. Must run in a sandbox: see room.sh.
+# The root file system is not modified. Must run in a sandbox: see sandbox.sh.
 # Usage: boot.sh ROOT SCRIPT
 set -euo pipefail
 

@@ -10,7 +10,7 @@ import {
   resourcesOf,
   type StackResource,
   type TemplateValue,
-} from '../../../operator/assembly.ts';
+} from '../../../cli/assembly.ts';
 
 /** A supported Image Builder action. */
 export type Action =

@@ -3,11 +3,11 @@
  */
 
 import { resolve } from 'node:path';
-import type { AssembledStack } from '../../../operator/assembly.ts';
+import type { AssembledStack } from '../../../cli/assembly.ts';
+import { buildImage, imageHash } from './build-image.ts';
 import { readHostSettings } from './host-settings.ts';
+import { rootOf, touchCacheEntry, withBuildLock } from './image-cache.ts';
 import { readImagePlans } from './image-plan.ts';
-import { buildImage, imageHash } from './make-image.ts';
-import { rootOf, touchCacheEntry, withBuildLock } from './shelf.ts';
 
 export interface ImagesOptions {
   /** The cloud assembly directory, which contains the releases as assets. */

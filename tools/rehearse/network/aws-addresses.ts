@@ -1,7 +1,7 @@
 /** Assigns private addresses to interface endpoints and NAT gateways. */
 
-import { asArray, asObject } from '../../../operator/assembly.ts';
-import { covers, prefixLength } from '../../topology/cidr.ts';
+import { asArray, asObject } from '../../../cli/assembly.ts';
+import { covers, prefixLength } from '../../../cli/topology/cidr.ts';
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
 
 export interface EndpointAddresses {

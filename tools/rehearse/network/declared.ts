@@ -1,6 +1,6 @@
 /** Reads each region's VPC from the deployed resources, with its subnets, routes and security groups. */
 
-import { asArray, asObject, type Properties, type TemplateValue } from '../../../operator/assembly.ts';
+import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/assembly.ts';
 import type { CreatedResource, ResourceRegistry } from '../../trial/resource-registry.ts';
 
 export type RouteTarget =

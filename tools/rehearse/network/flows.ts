@@ -4,7 +4,7 @@ import { spawn } from 'node:child_process';
 import { json } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import * as z from 'zod';
-import { allowsPort, INTERNET as EVERYBODY, endName, type Flow } from '../../topology/flows.ts';
+import { allowsPort, INTERNET as EVERYBODY, endName, type Flow } from '../../../cli/topology/flows.ts';
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
 import { INTERNET, type Link, publicAddressOf } from '../world.ts';
 import { addressIn, awsAddresses } from './aws-addresses.ts';

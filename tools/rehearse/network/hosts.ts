@@ -1,12 +1,12 @@
 /** Builds the commands that connect a host's network namespace to its region's router. */
 
-import { prefixLength } from '../../topology/cidr.ts';
+import { prefixLength } from '../../../cli/topology/cidr.ts';
 import type { Link } from '../world.ts';
 import { addressAt } from './aws-addresses.ts';
 import type { Subnet } from './declared.ts';
 import { SANDBOX_NAMESPACE, type Step } from './namespaces.ts';
+import { memberLines } from './nftables.ts';
 import { LINKS_TABLE } from './routes.ts';
-import { memberLines } from './rules.ts';
 
 /** An attached network interface: a veth pair between a host and its region's router. */
 export interface AttachedLink extends Link {

@@ -6,13 +6,13 @@
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
 import { type EmulatedAccount, INTERNET, type Link, type Network } from '../world.ts';
 import { awsAddresses } from './aws-addresses.ts';
+import { createHostBatcher, createSerialQueue, type NewHost } from './change-queue.ts';
 import { type Peering, type RegionNetwork, readPeerings, readRegionNetworks, type Subnet } from './declared.ts';
 import { type AttachedLink, attachSteps, detachSteps, hostRoutes, routerName, setUpStep } from './hosts.ts';
 import { runSteps, SANDBOX_NAMESPACE, type Step } from './namespaces.ts';
+import { renderRuleset } from './nftables.ts';
 import { type Relay, startRelay } from './relay.ts';
 import { diffRoutes, internetRoutes, routerAddress, routerRoutes } from './routes.ts';
-import { renderRuleset } from './rules.ts';
-import { createHostBatcher, createSerialQueue, type NewHost } from './turns.ts';
 
 /** The one-way latency between the US east and west coasts. */
 export const INTER_REGION_DELAY_MS = 35;

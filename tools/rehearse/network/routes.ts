@@ -3,7 +3,7 @@
 import { INTERNET, publicAddressOf } from '../world.ts';
 import { addressAt } from './aws-addresses.ts';
 import type { RegionNetwork } from './declared.ts';
-import { TO_AWS_MARK } from './rules.ts';
+import { TO_AWS_MARK } from './nftables.ts';
 
 /** Routing table numbers. Subnet tables are numbered upwards from SUBNET_TABLES. */
 const AWS_TABLE = 10;

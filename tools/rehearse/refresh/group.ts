@@ -1,8 +1,8 @@
 /** Lists, launches and terminates the instances of an Auto Scaling group during an instance refresh. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { readGroups, startInNextSubnet } from '../machines/auto-scaling.ts';
-import { groupOf, type Instance, readInstances } from '../machines/instances.ts';
+import { readGroups, startInNextSubnet } from '../instances/auto-scaling.ts';
+import { groupOf, type Instance, readInstances } from '../instances/instances.ts';
 import type { EmulatedAccount, LoadBalancers, Network } from '../world.ts';
 import { type Member, nextToTerminate } from './plan.ts';
 

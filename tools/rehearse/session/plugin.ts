@@ -9,7 +9,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { createServer } from 'node:net';
 import * as z from 'zod';
 import { STREAM_PREFIX } from '../aws/session-operations.ts';
-import { forwardThroughInstance } from './near-end.ts';
+import { forwardThroughInstance } from './port-forwarding.ts';
 
 const sessionSchema = z.object({ SessionId: z.string(), StreamUrl: z.string().startsWith(STREAM_PREFIX) });
 const requestSchema = z.object({

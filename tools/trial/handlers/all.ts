@@ -1,10 +1,10 @@
 /** The handlers of all resource types that a trial deployment supports. */
 
-import { LOAD_BALANCERS } from './balancers.ts';
 import { BUCKETS } from './buckets.ts';
+import { COMPUTE } from './compute.ts';
 import { DNS } from './dns.ts';
 import { IMAGES } from './images.ts';
-import { COMPUTE } from './machines.ts';
+import { LOAD_BALANCERS } from './load-balancers.ts';
 import { MESSAGES } from './messages.ts';
 import { NETWORK } from './network.ts';
 import { OPERATION } from './operation.ts';

@@ -1,6 +1,6 @@
 /** Resource handlers for S3 buckets and bucket policies. */
 
-import { asArray, asObject, type Properties } from '../../../operator/assembly.ts';
+import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
 import { documentText, type ReadCall, type ResourceHandlers, tagsOf } from './resource-handler.ts';
 
 export const BUCKETS: ResourceHandlers = {

@@ -1,6 +1,6 @@
 /** Resource handlers for Route 53 hosted zones, records and health checks, and for ACM certificates. */
 
-import { asArray, asObject, type TemplateValue } from '../../../operator/assembly.ts';
+import { asArray, asObject, type TemplateValue } from '../../../cli/assembly.ts';
 import { at, create, findInList, type ResourceHandlers, tagsOf } from './resource-handler.ts';
 
 export const DNS: ResourceHandlers = {

@@ -4,7 +4,7 @@
  * templates use.
  */
 
-import { asArray, asObject, type Properties, type TemplateValue } from '../../../operator/assembly.ts';
+import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/assembly.ts';
 import {
   at,
   type CreateResult,

@@ -1,7 +1,7 @@
 /** Resource handlers for SNS, SQS and SES. */
 
 import { createHash } from 'node:crypto';
-import { asArray, asObject, type Properties } from '../../../operator/assembly.ts';
+import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
 import {
   at,
   create,

@@ -1,6 +1,6 @@
 /** Resource handlers for VPCs, subnets, routes, gateways, peering, endpoints, network interfaces and flow logs. */
 
-import { asArray, asObject, type Properties } from '../../../operator/assembly.ts';
+import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
 import {
   at,
   create,

@@ -3,7 +3,7 @@
  * Backup.
  */
 
-import { asArray, asObject, type Properties } from '../../../operator/assembly.ts';
+import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
 import {
   at,
   create,

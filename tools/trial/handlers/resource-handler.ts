@@ -1,6 +1,6 @@
 /** The interface for creating and reading back one resource type, and helpers for implementing it. */
 
-import { asArray, asObject, type Properties, type TemplateValue } from '../../../operator/assembly.ts';
+import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/assembly.ts';
 import type { ResourceRegistry } from '../resource-registry.ts';
 
 /** The stack and region of the resource being created, with a client for AWS calls. */

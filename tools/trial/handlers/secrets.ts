@@ -1,6 +1,6 @@
 /** Resource handlers for Secrets Manager secrets and KMS keys. */
 
-import { asObject } from '../../../operator/assembly.ts';
+import { asObject } from '../../../cli/assembly.ts';
 import { create, documentText, type ResourceHandlers, readFromList, tagsOf } from './resource-handler.ts';
 
 export const SECRETS: ResourceHandlers = {

@@ -1,6 +1,6 @@
 /** Resource handlers for security groups and their standalone rules. */
 
-import { asArray, asObject, type Properties, type TemplateValue } from '../../../operator/assembly.ts';
+import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/assembly.ts';
 import { ec2Tags } from './network.ts';
 import {
   at,

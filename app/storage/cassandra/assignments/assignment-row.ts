@@ -1,10 +1,10 @@
 /** Converts rows of `picl_claims.assignments` to user assignments. */
 
-import type { KnownUser } from '../../../assignments/decide-user.ts';
-import { RETIRED_GENERATION } from '../../../assignments/decide-user.ts';
+import type { KnownUser } from '../../../domain/assignments/decide-user.ts';
+import { RETIRED_GENERATION } from '../../../domain/assignments/decide-user.ts';
 import type { Assignment } from '../../assignment-ports.ts';
+import type { Row } from '../client.ts';
 import { textOf } from '../columns.ts';
-import type { Row } from '../ring-client.ts';
 import { assignmentRecord } from './columns.ts';
 import type { NodeListSnapshot } from './node-list.ts';
 

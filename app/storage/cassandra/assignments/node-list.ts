@@ -1,8 +1,8 @@
 /** Caches the storage nodes of each service. A revoked node can still be assigned until the cache expires. */
 
 import type { NodeRecord } from '../../assignment-ports.ts';
+import type { CassandraClient, Row } from '../client.ts';
 import { textOf } from '../columns.ts';
-import type { CassandraClient, Row } from '../ring-client.ts';
 import { nodeRecord } from './columns.ts';
 import { ASSIGNMENT_STATEMENTS } from './statements.ts';
 

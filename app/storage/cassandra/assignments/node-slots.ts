@@ -3,9 +3,9 @@
  * memory.
  */
 
-import { catchUnavailable } from '../decision.ts';
-import type { StoreContext } from '../step.ts';
-import { type CounterState, changeNumber, readLocalCounter } from './numbers.ts';
+import { catchUnavailable } from '../lwt.ts';
+import type { StoreContext } from '../operation.ts';
+import { type CounterState, changeNumber, readLocalCounter } from './counters.ts';
 
 /**
  * Slots reserved per batch, unless more callers are waiting. If a dbwriter crashes, the node's load is too high by up

@@ -1,8 +1,8 @@
 /** Reads a user's assignment from the local data center. */
 
-import { SERVICE_PATTERNS } from '../../../assignments/services.ts';
+import { SERVICE_PATTERNS } from '../../../domain/assignments/services.ts';
 import type { AssignmentReader, FoundUser, ServiceUser } from '../../assignment-ports.ts';
-import type { CassandraClient, NamedValues, Row } from '../ring-client.ts';
+import type { CassandraClient, NamedValues, Row } from '../client.ts';
 import { assignmentOf, storedAssignment } from './assignment-row.ts';
 import { createNodeList, type NodeListSnapshot } from './node-list.ts';
 import { ASSIGNMENT_STATEMENTS } from './statements.ts';

@@ -5,7 +5,7 @@
 
 import type { ServiceUser } from '../../assignment-ports.ts';
 import { StoreUnavailable } from '../../errors.ts';
-import { type StoreContext, swapRow } from '../step.ts';
+import { type StoreContext, swapRow } from '../operation.ts';
 import { hasLeft, type StoredAssignment, storedAssignment } from './assignment-row.ts';
 import { assignmentValues, leftValues } from './columns.ts';
 import type { NodeSlots } from './node-slots.ts';

@@ -1,7 +1,7 @@
 /** Reads a user's assignment, node and service from a SQL store in one query. */
 
 import { type CompiledQuery, sql, type Transaction } from 'kysely';
-import { RETIRED_GENERATION } from '../../../assignments/decide-user.ts';
+import { RETIRED_GENERATION } from '../../../domain/assignments/decide-user.ts';
 import type { AssignmentReader, FoundUser, ServiceUser } from '../../assignment-ports.ts';
 import type { SqlConnection } from '../dialect/dialect.ts';
 import type { Database, Tables } from '../schema.ts';

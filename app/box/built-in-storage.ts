@@ -1,0 +1,111 @@
+/** Determines whether the box runs its built-in Sync storage service, and the service's port, URL and quota. */
+
+import { isNodeAddress } from '../domain/assignments/node-secrets.ts';
+import { localUrlHost } from '../platform/addresses.ts';
+import type { BoxConfig } from './config.ts';
+import { LOOPBACK } from './listening.ts';
+import type { RequestedPort } from './ports.ts';
+import type { StorageHistory } from './storage-history.ts';
+
+/** The default port of storage servers. A development box directs its users to it. */
+const DEFAULT_STORAGE_PORT = 8000;
+export const DEFAULT_STORAGE_NODE = loopbackUrl(DEFAULT_STORAGE_PORT);
+
+/** The default quota in production. 99.9% of users store less than 25 MiB. */
+const QUOTA_MIB = 1000;
+
+/** URLs of the built-in storage service. */
+export interface BuiltInStorage {
+  /** The public URL that clients use. */
+  readonly node: string;
+  /** The internal URL that the other services use. */
+  readonly url: string;
+}
+
+type PreviousState = Omit<StorageHistory, 'people'>;
+
+/**
+ * Returns the port to request for the storage service, or undefined if the service is disabled. A production box with
+ * operator-added storage nodes keeps using those, unless BOX_STORAGE_URL is set.
+ */
+export function storagePort(config: BoxConfig, before: PreviousState): RequestedPort | undefined {
+  if (config.BOX_STORAGE_NODE !== undefined || (config.BOX_PRODUCTION && !isStorageEnabled(config, before)))
+    return undefined;
+  return config.BOX_STORAGE_PORT ?? (config.BOX_PRODUCTION ? productionPort : developmentPort)(config, before);
+}
+
+function isStorageEnabled(
+  { BOX_TOKEN_URL: tokens, BOX_STORAGE_URL: url }: BoxConfig,
+  { nodeSecrets, hasRecords }: PreviousState,
+): boolean {
+  if (tokens === undefined) return false;
+  if (url !== undefined || hasRecords) return true;
+  const hasNodes = nodeSecrets.kind !== 'listed' || Object.keys(nodeSecrets.nodes).length > 0;
+  return !hasNodes && isNodeAddress(tokens);
+}
+
+/** The port is mandatory if the box already holds Sync data or BOX_STORAGE_URL is set. */
+function productionPort({ BOX_STORAGE_URL: url }: BoxConfig, { hasRecords }: PreviousState): RequestedPort {
+  return url !== undefined || hasRecords ? DEFAULT_STORAGE_PORT : { ifFree: DEFAULT_STORAGE_PORT };
+}
+
+/**
+ * Reuses the port that users were last assigned, even if it was chosen at random. Releases without a storage service
+ * always directed development users to the default port.
+ */
+function developmentPort(config: BoxConfig, { nodeSecrets, addresses }: PreviousState): RequestedPort {
+  const usesRandomPorts = config.BOX_PORT === 0;
+  if (config.BOX_STORAGE_URL !== undefined) return usesRandomPorts ? 0 : DEFAULT_STORAGE_PORT;
+  const latest = addresses.flatMap((address) => loopbackPort(address) ?? []).at(-1);
+  if (latest !== undefined) return { ifFree: latest };
+  const usedDefaultNode = nodeSecrets.kind === 'listed' && DEFAULT_STORAGE_NODE in nodeSecrets.nodes;
+  return usesRandomPorts && !usedDefaultNode ? 0 : { ifFree: DEFAULT_STORAGE_PORT };
+}
+
+function loopbackUrl(port: number): string {
+  return `http://${LOOPBACK}:${port}`;
+}
+
+/** Returns the port of an `http://127.0.0.1` address, or undefined for any other address. */
+function loopbackPort(address: string): number | undefined {
+  const [, port] = /^http:\/\/127\.0\.0\.1:(\d+)$/.exec(address) ?? [];
+  return port === undefined ? undefined : Number(port);
+}
+
+/**
+ * In development, treats the storage address as an external node if another program occupies its port. Users then keep
+ * their node assignment and find their data again after the next start.
+ * @param found the port allocated to the storage service, or 0 if none
+ */
+export function withStorageNode(config: BoxConfig, requested: RequestedPort | undefined, found: number): BoxConfig {
+  const isTaken = found === 0 && typeof requested === 'object' && 'ifFree' in requested;
+  return isTaken && !config.BOX_PRODUCTION ? { ...config, BOX_STORAGE_NODE: loopbackUrl(requested.ifFree) } : config;
+}
+
+/**
+ * Returns the storage node to assign to users, or undefined if the operator manages the nodes.
+ * @param port the port of the built-in storage service, or 0 if it is disabled
+ */
+export function storageNodeOf(config: BoxConfig, port: number): string | undefined {
+  const { BOX_PRODUCTION: production, BOX_STORAGE_NODE: node, BOX_STORAGE_URL: url, BOX_TOKEN_URL: tokens } = config;
+  if (node !== undefined) return node;
+  if (port === 0) return production ? undefined : DEFAULT_STORAGE_NODE;
+  return url ?? (production ? tokens : (config.BOX_URL ?? loopbackUrl(port)));
+}
+
+/** Returns the listen address of the storage service, which must be reachable through its public URL. */
+export function storageHostOf({ BOX_LISTEN_HOST: host = LOOPBACK, ...config }: BoxConfig): string {
+  const hasOwnUrl = config.BOX_PRODUCTION || (config.BOX_STORAGE_URL ?? config.BOX_URL) !== undefined;
+  return hasOwnUrl || localUrlHost(host) === LOOPBACK ? host : LOOPBACK;
+}
+
+/**
+ * Returns the per-user quota in MiB, or undefined for no limit. The production default keeps open sign-up from filling
+ * the disk.
+ */
+export function storageQuotaOf({
+  BOX_STORAGE_QUOTA_MIB: quota,
+  BOX_PRODUCTION: production,
+}: BoxConfig): number | undefined {
+  return quota ?? (production ? QUOTA_MIB : undefined);
+}

@@ -1,0 +1,201 @@
+/** Runs the box's single-node Cassandra cluster on loopback, with a scaled-down production configuration. */
+
+import { mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ClusterHosts } from '../../cassandra/admin/cluster-hosts.ts';
+import type { ClusterPlan } from '../../cassandra/admin/cluster-plan.ts';
+import { openCqlSession } from '../../cassandra/admin/cql-session.ts';
+import { initializeCluster, type StepProgress } from '../../cassandra/admin/initialize-cluster.ts';
+import { runNodeCommand } from '../../cassandra/node/commands/table.ts';
+import { removeEmptySegments } from '../../cassandra/node/configuration/commit-log.ts';
+import {
+  HINT_WINDOW_MS,
+  type RingNodeDescription,
+  SMALL_SIZING,
+} from '../../cassandra/node/configuration/description.ts';
+import { writeConfiguration } from '../../cassandra/node/configuration/files.ts';
+import { JAVA_ARGUMENTS_FILE, renderNode } from '../../cassandra/node/configuration/render.ts';
+import { managementUrl } from '../../cassandra/node/management/client.ts';
+import { type Child, startChild } from '../../platform/child.ts';
+import type { Log } from '../../platform/log.ts';
+import { makePrivate } from '../data-folder.ts';
+import { STOP_TIMEOUT_MS, startJava, stopLeftoverJvm } from './process.ts';
+import { type BoxCassandraSecrets, openCassandraSecrets } from './secrets.ts';
+
+/** Connection settings for the services. */
+export interface CassandraConnection {
+  /** Comma-separated addresses. */
+  readonly contactPoints: string;
+  readonly port: number;
+  readonly dataCentre: string;
+  /** Secret references for each role's Cassandra credentials. */
+  readonly roleSecrets: Readonly<Record<'DBWRITER' | 'WEBHEAD' | 'TOKENSERVER', string>>;
+}
+
+export interface BoxCassandraPorts {
+  readonly ringClients: number;
+  readonly ringNodes: number;
+  readonly ringManagement: number;
+  readonly ringJmx: number;
+}
+
+interface BoxCassandra {
+  readonly access: CassandraConnection;
+  readonly child: Child;
+  /** Waits for Cassandra, then creates missing roles, keyspaces and tables. @throws Error that explains the fix */
+  bringUp(): Promise<void>;
+}
+
+interface StartCassandraOptions {
+  /** The folder for Cassandra's data, configuration and logs. */
+  readonly folder: string;
+  readonly secretsFolder: string;
+  readonly jarsFolder: string;
+  readonly ports: BoxCassandraPorts;
+  readonly log: Log;
+  /** Receives the JVM's output, which includes errors that do not reach Cassandra's log. */
+  readonly output: (stream: Readable) => void;
+  /** Called if Cassandra exits before it first becomes ready. */
+  readonly onHopeless: () => void;
+}
+
+/** The only address in 127.0.0.0/8 that is also the source address of the node's connections to itself. */
+const ADDRESS = '127.0.0.1';
+const NAME = 'ring-1';
+const CLUSTER = 'picl-idp-box';
+/** A box has a single region. */
+const REGION = 'local';
+const RACK = 'local';
+
+/** Starts Cassandra, once no other process uses its folder. @throws RingRefused, DataFolderRefused */
+export async function startBoxCassandra(options: StartCassandraOptions): Promise<BoxCassandra> {
+  const { folder, secretsFolder, ports, log, output, onHopeless } = options;
+  const description = describe(options);
+  const { configurationFolder } = description;
+  const argumentsFile = join(configurationFolder, JAVA_ARGUMENTS_FILE);
+  await makePrivate(folder);
+  await mkdir(configurationFolder, { recursive: true });
+  await stopLeftoverJvm(argumentsFile);
+  const secrets = await openCassandraSecrets(secretsFolder, ADDRESS);
+  await writeConfiguration(configurationFolder, renderNode(description, secrets.node, { now: Date.now() }));
+  let hasServed = false;
+  const child = startChild({
+    name: 'cassandra',
+    start: () => {
+      removeEmptySegments(description.dataFolder);
+      return startJava(argumentsFile, output);
+    },
+    log,
+    isHopeless: () => !hasServed,
+    onHopeless,
+    stopMsMax: STOP_TIMEOUT_MS,
+  });
+  return {
+    access: {
+      contactPoints: ADDRESS,
+      port: ports.ringClients,
+      dataCentre: REGION,
+      roleSecrets: {
+        DBWRITER: secrets.roles.dbwriter.reference,
+        WEBHEAD: secrets.roles.webhead.reference,
+        TOKENSERVER: secrets.roles.tokenserver.reference,
+      },
+    },
+    child,
+    bringUp: () =>
+      bringUp({
+        ports,
+        secrets,
+        onServing: () => {
+          hasServed = true;
+        },
+        onProgress: ({ step, state, detail }) => {
+          if (state !== 'already') log.info({ step, outcome: state, reason: detail }, 'initializing Cassandra');
+        },
+      }),
+  };
+}
+
+function describe({ folder, jarsFolder, ports }: StartCassandraOptions): RingNodeDescription {
+  return {
+    name: NAME,
+    address: ADDRESS,
+    cluster: CLUSTER,
+    dataCentre: REGION,
+    rack: RACK,
+    seeds: [ADDRESS],
+    dataFolder: join(folder, 'data'),
+    configurationFolder: join(folder, 'configuration'),
+    libraryFolder: jarsFolder,
+    logFolder: join(folder, 'log'),
+    ports: {
+      cql: ports.ringClients,
+      storage: ports.ringNodes,
+      management: ports.ringManagement,
+      jmx: ports.ringJmx,
+    },
+    managementAddress: ADDRESS,
+    tokens: { given: ['0'] },
+    sizing: SMALL_SIZING,
+    hintWindowMs: HINT_WINDOW_MS,
+  };
+}
+
+interface BringUpOptions {
+  readonly ports: BoxCassandraPorts;
+  readonly secrets: BoxCassandraSecrets;
+  readonly onServing: () => void;
+  readonly onProgress: (progress: StepProgress) => void;
+}
+
+async function bringUp({ ports, secrets: { roles }, onServing, onProgress }: BringUpOptions): Promise<void> {
+  const node = { name: NAME, url: managementUrl(ports.ringManagement) };
+  const hosts: ClusterHosts = {
+    raise: async () => undefined,
+    machine: async () => ({ id: NAME, isCurrent: true }),
+    renew: async () => {
+      throw new Error("a box's Cassandra node can only be restarted with the box");
+    },
+    newVolume: async () => {
+      throw new Error("cannot replace the volume: a box's data has no other replica");
+    },
+    retire: async () => {
+      throw new Error("cannot remove a box's only Cassandra node");
+    },
+    // Not applicable: the box manages the data folder itself, and the cluster has no other nodes.
+    admit: async () => 'unknown',
+    ask: async (_node, command, ...[parameters]) => {
+      const response = await runNodeCommand(command, parameters, node);
+      if ('operationMode' in response && response.operationMode === 'NORMAL') onServing();
+      return response;
+    },
+    close: async () => undefined,
+  };
+  const plan: ClusterPlan = {
+    name: 'box',
+    dataCentres: [{ name: REGION, holds: 'everything', replicationFactor: 1 }],
+    nodes: [{ name: NAME, dataCentre: REGION, rack: RACK, address: ADDRESS, cqlPort: ports.ringClients, seed: true }],
+  };
+  try {
+    await initializeCluster({
+      plan,
+      hosts,
+      contact: { host: ADDRESS, port: ports.ringClients, certificateName: undefined },
+      logins: {
+        operator: roles.operator.login,
+        dbwriter: roles.dbwriter.login,
+        webhead: roles.webhead.login,
+        tokenserver: roles.tokenserver.login,
+      },
+      atOnce: 1,
+      runner: `box ${process.pid}`,
+      open: openCqlSession,
+      clock: { now: Date.now, sleep },
+      onProgress,
+    });
+  } finally {
+    await hosts.close();
+  }
+}

@@ -1,0 +1,83 @@
+/** Converts CQL connection failures into errors that explain the cause and the fix. */
+
+import { StoreUnavailable } from '../../storage/errors.ts';
+import type { CqlContact } from './cql-session.ts';
+import type { RingLogin } from './logins.ts';
+
+/** Cassandra rejected the username or password. */
+export class LoginRefused extends Error {
+  override readonly name = 'LoginRefused';
+}
+
+/** A server responded, but TLS or authentication is broken. Unlike a timeout, this cannot be a reachability problem. */
+export class RingAtFault extends StoreUnavailable {
+  readonly what: string;
+  readonly remedy: string;
+  constructor({ what, remedy }: { what: string; remedy: string }) {
+    super(`${what}; ${remedy}`);
+    this.what = what;
+    this.remedy = remedy;
+  }
+}
+
+/** Optional fields of driver, TLS and socket errors. */
+interface ConnectError extends Error {
+  readonly code?: unknown;
+  readonly innerErrors?: Readonly<Record<string, unknown>> | null;
+  readonly cert?: { readonly subjectaltname?: string };
+}
+
+/** Cassandra's message for wrong credentials, as opposed to a failure to look them up. */
+const WRONG_LOGIN = /are incorrect/;
+const UNTRUSTED = /^(SELF_SIGNED_CERT|DEPTH_ZERO|UNABLE_TO_|CERT_SIGNATURE)/;
+const OUT_OF_TIME = /^CERT_(HAS_EXPIRED|NOT_YET_VALID)$/;
+
+/** @returns LoginRefused, RingAtFault, or StoreUnavailable if no node responds. */
+export function toConnectError(
+  error: unknown,
+  { contact, login }: { contact: CqlContact; login?: RingLogin },
+): LoginRefused | StoreUnavailable {
+  const reason = innermost(error);
+  const endpoint = `${contact.host}:${contact.port}`;
+  const { name, code, message, cert } = reason;
+  if (name === 'AuthenticationError' && WRONG_LOGIN.test(message)) {
+    return new LoginRefused(`Cassandra rejected the password in the secret of role ${login?.username}`);
+  }
+  if (name === 'AuthenticationError') {
+    const what = `Cassandra at ${endpoint} cannot check logins: ${message}`;
+    return new RingAtFault({ what, remedy: 'start the Cassandra nodes that are down' });
+  }
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') {
+    const wanted = contact.certificateName ?? contact.host;
+    return new RingAtFault({
+      what: `the certificate at ${endpoint} is not for ${wanted} but for ${cert?.subjectaltname ?? 'no name'}`,
+      remedy: 'pass a Cassandra node or its load balancer as --contact HOST:PORT',
+    });
+  }
+  if (UNTRUSTED.test(String(code))) {
+    return new RingAtFault({
+      what: `the certificate at ${endpoint} was not signed by the CA in the secret of role ${login?.username} (${code})`,
+      remedy: 'authorityPem of that secret must be the certificate of the secret ring-authority/clients',
+    });
+  }
+  if (OUT_OF_TIME.test(String(code))) {
+    return new RingAtFault({
+      what: `the certificate at ${endpoint} is not valid now (${code})`,
+      remedy: 'renew the certificate or its CA, and check the clocks of both hosts',
+    });
+  }
+  return new StoreUnavailable(
+    `no Cassandra node responds at ${endpoint}: ${message}; start the cluster, or pass another endpoint as --contact HOST:PORT (see docs/ring-operation.md for port forwarding)`,
+  );
+}
+
+/** The driver wraps one error for each endpoint. There is one endpoint, so the innermost error is the reason. */
+function innermost(error: unknown): ConnectError {
+  if (!isError(error)) return new Error(String(error));
+  const [inner] = Object.values(error.innerErrors ?? {});
+  return isError(inner) ? innermost(inner) : error;
+}
+
+function isError(value: unknown): value is ConnectError {
+  return typeof value === 'object' && value !== null && 'message' in value;
+}

@@ -1,0 +1,66 @@
+/** Polls until the cluster meets a condition, with a timeout and progress reports. */
+
+import { explain } from '../../cli/explain.ts';
+
+/** An error that waiting cannot fix. The message says what to do. */
+export class ClusterRefused extends Error {
+  override readonly name = 'ClusterRefused';
+}
+
+/** The wait timed out. The message names the unmet condition, and rerunning the command resumes from there. */
+class GateClosed extends Error {
+  override readonly name = 'GateClosed';
+}
+
+export interface Clock {
+  readonly now: () => number;
+  readonly sleep: (milliseconds: number) => Promise<unknown>;
+}
+
+interface WaitOptions {
+  /** Names the condition in the timeout error, for example `ring-2 in the cluster`. */
+  readonly what: string;
+  readonly msMax: number;
+  readonly clock: Clock;
+  /** Called when waiting begins, and whenever its reason changes. */
+  readonly onWaiting: (reason: string) => void;
+}
+
+const POLL_MS = 1000;
+
+/**
+ * Polls once per second. The callback returns a reason to keep waiting, or undefined once the condition is met. Errors
+ * other than ClusterRefused also count as reasons to wait.
+ * @throws GateClosed, ClusterRefused
+ */
+export async function waitForCondition(
+  { what, msMax, clock, onWaiting }: WaitOptions,
+  check: () => Promise<string | undefined>,
+): Promise<void> {
+  const until = clock.now() + msMax;
+  let lastReason: string | undefined;
+  for (;;) {
+    const reason = await reasonToWait(check);
+    if (reason === undefined) return;
+    if (clock.now() >= until) {
+      throw new GateClosed(
+        `${what}: timed out after ${Math.round(msMax / 1000)} s: ${reason}; fix the cause, then run this command again to resume`,
+      );
+    }
+    if (reason !== lastReason) onWaiting(reason);
+    lastReason = reason;
+    await clock.sleep(POLL_MS);
+  }
+}
+
+/** Checks the condition once. @throws ClusterRefused */
+export async function isConditionMet(check: () => Promise<string | undefined>): Promise<boolean> {
+  return (await reasonToWait(check)) === undefined;
+}
+
+function reasonToWait(check: () => Promise<string | undefined>): Promise<string | undefined> {
+  return check().catch((error: unknown) => {
+    if (error instanceof ClusterRefused) throw error;
+    return explain(error);
+  });
+}

@@ -1,0 +1,131 @@
+/**
+ * Initializes a Cassandra cluster: starts its nodes, then creates roles and schema. Every step can be interrupted and
+ * rerun.
+ */
+
+import { StoreUnavailable } from '../../storage/errors.ts';
+import type { ClusterHosts } from './cluster-hosts.ts';
+import type { ClusterPlan } from './cluster-plan.ts';
+import type { CqlContact, OpenCqlSession } from './cql-session.ts';
+import { type Clock, waitForCondition } from './gate.ts';
+import type { RingLogins } from './logins.ts';
+import { createSessions } from './sessions.ts';
+import {
+  defaultSuperuserStep,
+  operatorStep,
+  otherRoles,
+  permissionsStep,
+  SERVICE_ROLES,
+  serviceRoleStep,
+} from './steps/roles.ts';
+import { keyspacesStep, migrationsStep } from './steps/schema.ts';
+import { startNodeSteps } from './steps/start-nodes.ts';
+import type { InitDeps, Step } from './steps/step.ts';
+import { loginsEverywhereStep, loginsReplicatedStep, othersReplicatedStep } from './steps/system-keyspaces.ts';
+import { replicationUnchangedStep, verifyTopologyStep } from './steps/verify-topology.ts';
+
+export interface StepProgress {
+  readonly step: string;
+  /** `already`: the step was done before. */
+  readonly state: 'already' | 'begun' | 'waiting' | 'done';
+  /** The reason for waiting. */
+  readonly detail?: string;
+}
+
+export interface InitializeOptions {
+  readonly plan: ClusterPlan;
+  readonly hosts: ClusterHosts;
+  readonly contact: CqlContact;
+  readonly logins: RingLogins;
+  /** Number of nodes to start concurrently, after the first. */
+  readonly atOnce: number;
+  /** Identifies this process to other operators who wait for it, for example by host name and PID. */
+  readonly runner: string;
+  readonly open: OpenCqlSession;
+  readonly clock: Clock;
+  /** Runs after the migrations and before services are granted permissions. @default - none */
+  readonly beforeRights?: () => Promise<void>;
+  readonly onProgress: (progress: StepProgress) => void;
+}
+
+/** Allows for the role and permission caches to expire on every node. */
+const PROPAGATION_TIMEOUT_MS = 60_000;
+const ATTEMPTS_MAX = 5;
+const BETWEEN_ATTEMPTS_MS = 1000;
+
+/**
+ * Runs the pending steps in order. Each step queries the cluster to determine whether it is done.
+ * @returns the names of manually created roles, which are left unchanged.
+ * @throws ClusterRefused or SchemaRefused if a step's precondition fails; GateClosed on a timeout.
+ */
+export async function initializeCluster({
+  contact,
+  logins,
+  open,
+  atOnce,
+  onProgress,
+  beforeRights,
+  ...deps
+}: InitializeOptions): Promise<readonly string[]> {
+  const sessions = createSessions({ contact, logins, open });
+  try {
+    const all = { ...deps, logins, sessions };
+    const take = (step: Step) => runWithRetries(step, { clock: deps.clock, onProgress });
+    for (const step of stepsBeforePermissions(all, atOnce)) await take(step);
+    await beforeRights?.();
+    await take(permissionsStep(all));
+    await take(loginsEverywhereStep(all));
+    return await otherRoles(await sessions.asOperator(), logins);
+  } finally {
+    await sessions.close();
+  }
+}
+
+function stepsBeforePermissions(deps: InitDeps, atOnce: number): readonly Step[] {
+  return [
+    replicationUnchangedStep(deps),
+    ...startNodeSteps(deps, atOnce),
+    verifyTopologyStep(deps),
+    loginsReplicatedStep(deps),
+    othersReplicatedStep(deps),
+    operatorStep(deps),
+    defaultSuperuserStep(deps),
+    ...SERVICE_ROLES.map((role) => serviceRoleStep(role, deps)),
+    keyspacesStep(deps),
+    migrationsStep(deps),
+  ];
+}
+
+/** Retries a step after a timeout, because nodes may still be busy applying earlier steps. */
+async function runWithRetries(
+  step: Step,
+  { clock, onProgress }: Pick<InitializeOptions, 'clock' | 'onProgress'>,
+): Promise<void> {
+  for (let attempt = 1; ; attempt += 1) {
+    try {
+      await runStep(step, { clock, onProgress });
+      return;
+    } catch (error) {
+      if (!(error instanceof StoreUnavailable) || attempt === ATTEMPTS_MAX) throw error;
+      onProgress({ step: step.name, state: 'waiting', detail: error.message });
+      await clock.sleep(BETWEEN_ATTEMPTS_MS);
+    }
+  }
+}
+
+async function runStep(
+  { name: step, isDone, run }: Step,
+  { clock, onProgress }: Pick<InitializeOptions, 'clock' | 'onProgress'>,
+): Promise<void> {
+  if (await isDone()) {
+    onProgress({ step, state: 'already' });
+    return;
+  }
+  const onWaiting = (detail: string) => onProgress({ step, state: 'waiting', detail });
+  onProgress({ step, state: 'begun' });
+  await run(onWaiting);
+  await waitForCondition({ what: step, msMax: PROPAGATION_TIMEOUT_MS, clock, onWaiting }, async () =>
+    (await isDone()) ? undefined : 'the change is not visible yet',
+  );
+  onProgress({ step, state: 'done' });
+}

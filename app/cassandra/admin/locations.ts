@@ -1,0 +1,70 @@
+/** Checks that each Cassandra node is in its planned data center and rack, and has unique tokens. */
+
+import type { ClusterPlan } from './cluster-plan.ts';
+import type { CqlSession } from './cql-session.ts';
+
+interface LocationError {
+  readonly what: string;
+  readonly remedy: string;
+}
+
+/**
+ * Reports misplaced nodes, unplanned nodes and duplicate tokens. Planned nodes that have not joined yet are ignored.
+ */
+export async function findLocationErrors(
+  session: Pick<CqlSession, 'read'>,
+  { nodes }: ClusterPlan,
+): Promise<readonly LocationError[]> {
+  const local = await session.read('SELECT broadcast_address AS address, data_center, rack, tokens FROM system.local');
+  const peers = await session.read('SELECT peer AS address, data_center, rack, tokens FROM system.peers_v2');
+  const rows = [...local, ...peers];
+  const misplaced = rows.flatMap((row): readonly LocationError[] => {
+    const address = String(row['address']);
+    const node = nodes.find((one) => one.address === address);
+    if (node === undefined) {
+      return [
+        {
+          what: `the cluster has an unplanned node at ${address}`,
+          remedy: 'add it to the configuration, or remove it with nodetool decommission',
+        },
+      ];
+    }
+    const got = `data center ${row['data_center']}, rack ${row['rack']}`;
+    const wanted = `data center ${node.dataCentre}, rack ${node.rack}`;
+    if (got === wanted) return [];
+    const what = `${node.name} at ${address} is in ${got}, expected ${wanted}`;
+    return [{ what, remedy: 'a node cannot move: configure its actual location' }];
+  });
+  return [...misplaced, ...sharedTokens(rows)];
+}
+
+/** Returns the addresses of peers without tokens. Such a peer is still joining, or lost its tokens in a collision. */
+export async function nodesWithoutTokens(session: Pick<CqlSession, 'read'>): Promise<readonly string[]> {
+  const peers = await session.read('SELECT peer AS address, tokens FROM system.peers_v2');
+  return peers
+    .filter(({ tokens }) => !Array.isArray(tokens) || tokens.length === 0)
+    .map(({ address }) => String(address));
+}
+
+/**
+ * With older images, nodes that started concurrently chose the same tokens. One node then owns them, and the other has
+ * no data.
+ */
+function sharedTokens(rows: Awaited<ReturnType<CqlSession['read']>>): readonly LocationError[] {
+  const holders = new Map<string, string>();
+  for (const { address, tokens } of rows) {
+    for (const token of Array.isArray(tokens) ? tokens : []) {
+      const other = holders.get(String(token));
+      if (other !== undefined) {
+        return [
+          {
+            what: `the Cassandra nodes at ${other} and ${address} have the same tokens, so one of them owns no data`,
+            remedy: 'if the cluster has no accounts yet, delete its volumes and start it again, one node at a time',
+          },
+        ];
+      }
+      holders.set(String(token), String(address));
+    }
+  }
+  return [];
+}

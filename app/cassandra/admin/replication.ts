@@ -1,0 +1,69 @@
+/** Reads, compares and formats the replication settings of keyspaces. */
+
+import type { Replication } from './cluster-plan.ts';
+import type { CqlSession } from './cql-session.ts';
+
+export type KeyspaceReplication =
+  | { readonly strategy: 'data-centres'; readonly replicas: Replication }
+  /** SimpleStrategy, which ignores data centers. Some system keyspaces use it by default. */
+  | { readonly strategy: 'simple'; readonly replicas: number }
+  | { readonly strategy: 'other'; readonly name: string };
+
+/** Undefined for a keyspace that does not exist. */
+export async function readReplication(
+  session: Pick<CqlSession, 'read'>,
+  keyspace: string,
+): Promise<KeyspaceReplication | undefined> {
+  const [row] = await session.read('SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?', [
+    keyspace,
+  ]);
+  if (row === undefined) return undefined;
+  const { class: className = '', ...options } = row['replication'] as Readonly<Record<string, string>>;
+  const name = className.slice(className.lastIndexOf('.') + 1);
+  if (name === 'SimpleStrategy') return { strategy: 'simple', replicas: Number(options['replication_factor']) };
+  if (name !== 'NetworkTopologyStrategy') return { strategy: 'other', name };
+  const replicas = Object.entries(options).map(([dataCentre, count]) => [dataCentre, Number(count)]);
+  return { strategy: 'data-centres', replicas: Object.fromEntries(replicas) };
+}
+
+/**
+ * Returns the regions that currently replicate `picl`. They differ from the plan while a region is being added or
+ * removed.
+ */
+export async function regionsWithRows(session: Pick<CqlSession, 'read'>): Promise<readonly string[]> {
+  const found = await readReplication(session, 'picl');
+  if (found?.strategy !== 'data-centres') return [];
+  return Object.entries(found.replicas).flatMap(([name, count]) => (count > 0 ? [name] : []));
+}
+
+export function isReplicated(found: KeyspaceReplication | undefined, wanted: Replication): boolean {
+  return found?.strategy === 'data-centres' && replicationText(found.replicas) === replicationText(wanted);
+}
+
+/** For example `us-east-1: 3, us-west-2: 3`. */
+export function replicationText(replicas: Replication): string {
+  return Object.entries(replicas)
+    .filter(([, count]) => count > 0)
+    .sort(([left], [right]) => (left < right ? -1 : 1))
+    .map(([dataCentre, count]) => `${dataCentre}: ${count}`)
+    .join(', ');
+}
+
+export function describeReplication(found: KeyspaceReplication | undefined): string {
+  switch (found?.strategy) {
+    case undefined:
+      return 'does not exist';
+    case 'simple':
+      return `uses SimpleStrategy with ${found.replicas} replicas`;
+    case 'other':
+      return `uses ${found.name}`;
+    case 'data-centres':
+      return `has replicas ${replicationText(found.replicas)}`;
+  }
+}
+
+/** The replication as a CQL map. */
+export function dataCentresClause(replicas: Replication): string {
+  const counts = Object.entries(replicas).map(([dataCentre, count]) => `, '${dataCentre}': ${count}`);
+  return `{'class': 'NetworkTopologyStrategy'${counts.join('')}}`;
+}

@@ -1,0 +1,76 @@
+/**
+ * Caches the CQL sessions of `cluster init`, which uses Cassandra's default superuser until the operator role exists.
+ */
+
+import { StoreUnavailable } from '../../storage/errors.ts';
+import { LoginRefused } from './connect-error.ts';
+import type { CqlContact, CqlSession, OpenCqlSession } from './cql-session.ts';
+import { newestOf, type RingLogin, type RingLogins } from './logins.ts';
+
+/** Cassandra creates this role in a new cluster. Its password equals its name. */
+export const DEFAULT_SUPERUSER = 'cassandra';
+
+export interface Sessions {
+  /** @throws LoginRefused, StoreUnavailable */
+  asOperator(): Promise<CqlSession>;
+  /**
+   * Logs in as the operator, or else as the default superuser. @throws LoginRefused if both are rejected;
+   * StoreUnavailable
+   */
+  asSuperuser(): Promise<CqlSession>;
+  /** Whether Cassandra accepts the login's current password. @throws StoreUnavailable */
+  takes(login: RingLogin): Promise<boolean>;
+  close(): Promise<void>;
+}
+
+interface SessionOptions {
+  readonly contact: CqlContact;
+  readonly logins: RingLogins;
+  readonly open: OpenCqlSession;
+}
+
+/** Keeps one session per role open until `close` is called. */
+export function createSessions({ contact, logins: { operator }, open }: SessionOptions): Sessions {
+  const opened = new Map<string, CqlSession>();
+  const initial = { ...newestOf(operator), username: DEFAULT_SUPERUSER, password: DEFAULT_SUPERUSER };
+  const sessionOf = async (login: RingLogin) => {
+    const known = opened.get(login.username);
+    if (known !== undefined) return known;
+    const session = await open(contact, login);
+    opened.set(login.username, session);
+    return session;
+  };
+  const asOperator = () => sessionOf(operator);
+  return {
+    asOperator,
+    asSuperuser: async () => {
+      const session = await asOperator().catch(catchLoginError);
+      if (!(session instanceof Error)) return session;
+      // Also try this if the operator login could not be checked. While system_auth uses SimpleStrategy, LOCAL_QUORUM
+      // may be unavailable, but Cassandra looks up the default superuser across the cluster.
+      const initialSession = await sessionOf(initial).catch(catchLoginError);
+      if (!(initialSession instanceof Error)) return initialSession;
+      if (!(session instanceof LoginRefused)) throw session;
+      if (!(initialSession instanceof LoginRefused)) throw initialSession;
+      throw new LoginRefused(
+        `${session.message}, and the default role ${DEFAULT_SUPERUSER} cannot log in either: change the role's password or the secret so that they match`,
+      );
+    },
+    takes: async (login) => {
+      const session = await open(contact, newestOf(login)).catch(catchLoginError);
+      if (session instanceof LoginRefused) return false;
+      if (session instanceof Error) throw session;
+      await session.close();
+      return true;
+    },
+    close: async () => {
+      await Promise.all([...opened.values()].map((session) => session.close()));
+      opened.clear();
+    },
+  };
+}
+
+function catchLoginError(error: unknown): LoginRefused | StoreUnavailable {
+  if (error instanceof LoginRefused || error instanceof StoreUnavailable) return error;
+  throw error;
+}

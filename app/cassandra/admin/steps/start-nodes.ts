@@ -1,0 +1,120 @@
+/**
+ * `cluster init` steps that start the nodes. Each group must have joined, and be seen as up by the earlier nodes,
+ * before the next starts.
+ */
+
+import { explain } from '../../../cli/explain.ts';
+import { groupByStartOrder, KEYSPACES, type PlannedNode } from '../cluster-plan.ts';
+import { ClusterRefused, waitForCondition } from '../gate.ts';
+import type { InitDeps, Step } from './step.ts';
+
+/** Booting, attaching the volume and starting Cassandra take minutes, and streaming takes longer. */
+const START_TIMEOUT_MS = 20 * 60_000;
+
+/** Returns one step for each group of nodes that start together. */
+export function startNodeSteps(deps: Pick<InitDeps, 'plan' | 'hosts' | 'clock'>, atOnce: number): readonly Step[] {
+  const groups = groupByStartOrder(deps.plan, atOnce);
+  return groups.map((group, index) => startGroupStep(group, { ...deps, raised: groups.slice(0, index + 1).flat() }));
+}
+
+function startGroupStep(
+  group: readonly PlannedNode[],
+  {
+    plan,
+    hosts,
+    clock,
+    raised,
+  }: Pick<InitDeps, 'plan' | 'hosts' | 'clock'> & { readonly raised: readonly PlannedNode[] },
+): Step {
+  const names = group.map(({ name }) => name).join(', ');
+  const missing = async () => {
+    const faults = await Promise.all(raised.map((node) => findJoinProblem(node, { hosts, raised })));
+    return faults.find((fault) => fault !== undefined);
+  };
+  return {
+    name: `raise ${names}`,
+    isDone: async () => (await missing()) === undefined,
+    run: async (onWaiting) => {
+      const isNew = await isNewCluster(group, { plan, hosts });
+      await Promise.all(group.map((node) => hosts.raise(node)));
+      const admitted = new Set<PlannedNode>();
+      await waitForCondition(
+        { what: `${names} in the cluster`, msMax: START_TIMEOUT_MS, clock, onWaiting },
+        async () => {
+          const waiting = group.filter((node) => !admitted.has(node));
+          await Promise.all(
+            waiting.map(async (node) => {
+              await admit(node, { isNew, hosts });
+              admitted.add(node);
+            }),
+          );
+          return missing();
+        },
+      );
+    },
+  };
+}
+
+/**
+ * Admits a node with an empty volume, but only to a new cluster. @throws Error if the node does not respond yet;
+ * ClusterRefused
+ */
+async function admit(
+  node: PlannedNode,
+  { isNew, hosts }: { readonly isNew: boolean; readonly hosts: InitDeps['hosts'] },
+): Promise<void> {
+  const state = await hosts.admit(node, isNew ? 'new' : undefined).catch((cause: unknown) => {
+    throw new Error(`${node.name}: ${explain(cause)}`, { cause });
+  });
+  if (state === 'restored')
+    throw new ClusterRefused(
+      `the volume of ${node.name} was created from a backup: run picl-idp ring restore to start it`,
+    );
+  if (state !== 'empty') return;
+  throw new ClusterRefused(
+    `the cluster has data, but the volume of ${node.name} is empty: run picl-idp ring replace to stream data to it`,
+  );
+}
+
+/**
+ * Whether the cluster has no data yet. Only then may a node join with an empty volume, because otherwise it would
+ * report existing accounts as missing.
+ * @throws ClusterRefused if the cluster has data and a node of the group was never a member.
+ */
+async function isNewCluster(
+  group: readonly PlannedNode[],
+  { plan, hosts }: Pick<InitDeps, 'plan' | 'hosts'>,
+): Promise<boolean> {
+  const statuses = await Promise.all(plan.nodes.map((node) => hosts.ask(node, 'status').catch(() => undefined)));
+  const serving = statuses.filter((status) => KEYSPACES.some((name) => status?.keyspaces.includes(name)));
+  const newcomers = group.filter(({ address }) => serving.some((status) => !status?.members.includes(address)));
+  if (newcomers.length === 0) {
+    if (serving.length > 0) return false;
+    if (statuses.some((status) => status !== undefined)) return true;
+    // No node responds, so check whether any other volume has data.
+    const others = plan.nodes.filter((node) => !group.includes(node));
+    const volumes = await Promise.all(others.map((node) => hosts.admit(node).catch(() => undefined)));
+    return !volumes.includes('has-rows');
+  }
+  const names = newcomers.map(({ name, address }) => `${name} at ${address}`);
+  throw new ClusterRefused(
+    `the cluster has accounts and does not include ${names.join(', ')}: an empty node would serve reads without data; run picl-idp ring add, which streams the data first`,
+  );
+}
+
+/** Returns why a node has not joined or does not see the earlier nodes, or undefined if it is ready. */
+async function findJoinProblem(
+  { name }: PlannedNode,
+  { hosts, raised }: { hosts: InitDeps['hosts']; raised: readonly PlannedNode[] },
+): Promise<string | undefined> {
+  const node = raised.find((one) => one.name === name);
+  if (node === undefined) return undefined;
+  try {
+    const { operationMode, live } = await hosts.ask(node, 'status');
+    if (operationMode !== 'NORMAL') return `${name} is ${operationMode}`;
+    const unseen = raised.filter(({ address }) => !live.includes(address)).map((other) => other.name);
+    return unseen.length === 0 ? undefined : `${name} does not see ${unseen.join(', ')} up`;
+  } catch (error) {
+    return `${name}: ${explain(error)}`;
+  }
+}

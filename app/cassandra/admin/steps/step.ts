@@ -1,0 +1,26 @@
+/** Types shared by the steps of `cluster init`. */
+
+import type { ClusterHosts } from '../cluster-hosts.ts';
+import type { ClusterPlan } from '../cluster-plan.ts';
+import type { Clock } from '../gate.ts';
+import type { RingLogins } from '../logins.ts';
+import type { Sessions } from '../sessions.ts';
+
+export interface InitDeps {
+  readonly plan: ClusterPlan;
+  readonly hosts: ClusterHosts;
+  readonly sessions: Sessions;
+  readonly logins: RingLogins;
+  readonly clock: Clock;
+  /** The host and process that run the command, shown to others who wait for its lock. */
+  readonly runner: string;
+}
+
+/** A step can be interrupted and rerun, because it reads its progress from the cluster. */
+export interface Step {
+  readonly name: string;
+  /** @throws ClusterRefused if the cluster does not meet the step's preconditions. */
+  isDone(): Promise<boolean>;
+  /** @param onWaiting receives the reason for waiting. */
+  run(onWaiting: (reason: string) => void): Promise<void>;
+}

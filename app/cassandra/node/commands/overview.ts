@@ -1,0 +1,110 @@
+/**
+ * The `overview` node command: a node's status, hints, disk usage, certificate expiry, repairs and pending settings.
+ */
+
+import { join } from 'node:path';
+import * as z from 'zod';
+import type { Difference } from '../configuration/differences.ts';
+import { waitsForRestart } from '../configuration/own-configuration.ts';
+import { readCertificateDays } from '../health/certificates.ts';
+import { reason, tryRead } from '../health/checks.ts';
+import { readDroppedHints } from '../health/peer-metrics.ts';
+import { nodeStatus, readStatus } from '../health/status.ts';
+import { hintBytes, readUsage } from '../health/volume.ts';
+import { jmxRead, type ManagementClient } from '../management/client.ts';
+import { javaStart } from '../repair/jmx-requests.ts';
+import { readRecords, readRepairMetrics, repairMetrics } from '../repair/records.ts';
+import { foldersOf, NO_PARAMETERS, type NodeContext, nodeCommand } from './node-command.ts';
+
+/** Maximum number of pending settings to report. */
+const SETTINGS_MAX = 20;
+
+const counts = z.record(z.string(), z.number()).readonly();
+
+/** A field is null if it could not be read, and `unknown` then holds the reason. */
+const nodeOverview = z
+  .object({
+    status: nodeStatus.nullable(),
+    /** When Cassandra started, in ms. */
+    startedAt: z.number().nullable(),
+    /** Number of pending hint files, by the host ID of the target node. */
+    hintFiles: counts.nullable(),
+    storedHintBytes: z.number().nullable(),
+    /** Hints dropped since Cassandra started, by the address of the target node. */
+    hintsNotKept: counts.nullable(),
+    /** The peers' dropped-hint counts for this node at the start of its last manual repair. Older releases omit it. */
+    hintsMadeUp: counts.nullish(),
+    volumeUsedPercent: z.number().nullable(),
+    /** Full days until the first of the node's certificates expires. */
+    certificateDays: z.number().nullable(),
+    /** When the node last repaired its primary ranges. */
+    repairs: repairMetrics.nullable(),
+    /** Changed settings that need a restart, for example `cassandra.yaml: num_tokens`. */
+    waitsForRestart: z.array(z.string()).readonly().nullable(),
+    unknown: z.record(z.string(), z.string()).readonly(),
+  })
+  .readonly();
+export type NodeOverview = z.infer<typeof nodeOverview>;
+
+export const overview = nodeCommand({
+  description: "Prints the node's status and maintenance data as JSON. Works while Cassandra is down.",
+  parameters: NO_PARAMETERS,
+  answer: nodeOverview,
+  run: readOverview,
+});
+
+const hints = jmxRead('org.apache.cassandra.hints:type=HintsService', {
+  PendingHints: z.array(z.object({ host_id: z.string(), total_files: z.coerce.number() })),
+});
+
+async function readOverview(deps: NodeContext): Promise<NodeOverview> {
+  const { management, name, config } = deps;
+  const unknown: Record<string, string> = {};
+  const readOrNull = async <Value>(field: keyof NodeOverview, read: () => Promise<Value>): Promise<Value | null> => {
+    const found = await tryRead(read);
+    if ('value' in found) return found.value;
+    unknown[field] = reason(found.error);
+    return null;
+  };
+  const directory = (what: 'data' | 'configuration') => foldersOf(deps)[what];
+  const [
+    status,
+    startedAt,
+    hintFiles,
+    storedHintBytes,
+    hintsNotKept,
+    hintsMadeUp,
+    volumeUsedPercent,
+    certificateDays,
+    repairs,
+    waiting,
+  ] = await Promise.all([
+    readOrNull('status', () => readStatus(management, name)),
+    readOrNull('startedAt', async () => (await management.ask(javaStart))[0].StartTime),
+    readOrNull('hintFiles', () => readHintFiles(management)),
+    readOrNull('storedHintBytes', async () => hintBytes(join(directory('data'), 'hints'))),
+    readOrNull('hintsNotKept', () => readDroppedHints(management)),
+    readOrNull('hintsMadeUp', async () => (await readRecords(directory('data')))?.hintsMadeUp ?? {}),
+    readOrNull('volumeUsedPercent', async () => (await readUsage(directory('data'))).usedPercent),
+    readOrNull('certificateDays', async () => readCertificateDays(directory('configuration'), Date.now())),
+    readOrNull('repairs', async () => readRepairMetrics(directory('data'), Date.now())),
+    // Test nodes get a fresh configuration at every start.
+    readOrNull('waitsForRestart', async () => (config === undefined ? [] : settingsOf(await waitsForRestart(config)))),
+  ]);
+  return {
+    ...{ status, startedAt, hintFiles, storedHintBytes, hintsNotKept, volumeUsedPercent, certificateDays },
+    hintsMadeUp,
+    repairs,
+    waitsForRestart: waiting,
+    unknown,
+  };
+}
+
+async function readHintFiles(management: ManagementClient): Promise<Readonly<Record<string, number>>> {
+  const [{ PendingHints: stores }] = await management.ask(hints);
+  return Object.fromEntries(stores.map(({ host_id: hostId, total_files: files }) => [hostId, files]));
+}
+
+function settingsOf(differences: readonly Difference[]): readonly string[] {
+  return differences.slice(0, SETTINGS_MAX).map(({ place, setting }) => `${place}: ${setting}`);
+}

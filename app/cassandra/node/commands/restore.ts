@@ -1,0 +1,74 @@
+/** Node commands for `ring restore`. Restore progress is stored on each volume, because the cluster may be down. */
+
+import { join } from 'node:path';
+import * as z from 'zod';
+import { readOrigin } from '../../../host/boot/origin.ts';
+import { readFileIfExists, writeConfiguration } from '../configuration/files.ts';
+import { endIsolation } from '../configuration/isolation.ts';
+import { clearJoinMode, isRestore, readJoinMode } from '../configuration/joining.ts';
+import { awaitsRestore } from '../configuration/restored.ts';
+import { RELOAD_MS_MAX, reloadCertificates } from '../configuration/running.ts';
+import { isMounted, lastMemberAt } from '../configuration/volume.ts';
+import { jmxRead } from '../management/client.ts';
+import { foldersOf, NO_PARAMETERS, nodeCommand } from './node-command.ts';
+
+const RESTORED_FILE = 'ring-restored';
+
+const started = jmxRead('org.apache.cassandra.db:type=StorageService', { Initialized: z.boolean() });
+
+export const RESTORE_COMMANDS = {
+  'restore-look': nodeCommand({
+    description: "Prints the volume's source snapshot and its restore stage. Works while Cassandra is down.",
+    parameters: NO_PARAMETERS,
+    answer: z.object({
+      /** The source snapshot, or null for a volume that was created empty. */
+      backup: z.string().nullable(),
+      /** `waits` until the node is admitted, then the join mode. `none` if no restore is in progress. */
+      stage: z.enum(['no volume', 'none', 'waits', 'restore-node', 'restore-ring']),
+      /** When the node was last a fully joined cluster member, in ms; 0 if never. */
+      memberAt: z.number(),
+      /** When the last full-cluster restore finished, in ms; 0 if never. */
+      ringRestoredAt: z.number(),
+    }),
+    run: async (node) => {
+      const data = node.folders?.data;
+      if (data === undefined || (node.config?.RING_NODE_VOLUME === 'mounted' && !(await isMounted(data))))
+        return { backup: null, stage: 'no volume' as const, memberAt: 0, ringRestoredAt: 0 };
+      return {
+        backup: (await readOrigin(data))?.snapshotId ?? null,
+        stage: await stageOf(data),
+        memberAt: await lastMemberAt(data),
+        ringRestoredAt: Number((await readFileIfExists(join(data, RESTORED_FILE))) ?? 0),
+      };
+    },
+  }),
+  'restore-meet': nodeCommand({
+    description: 'Lets a restored node trust its peers again, once Cassandra has initialized without joining.',
+    parameters: NO_PARAMETERS,
+    answer: z.object({ state: z.enum(['starting', 'done']) }),
+    jmxTimeoutMs: RELOAD_MS_MAX,
+    run: async (node) => {
+      const [{ Initialized }] = await node.management.ask(started);
+      if (!Initialized) return { state: 'starting' as const };
+      await endIsolation(foldersOf(node).configuration, () => reloadCertificates(node.management));
+      return { state: 'done' as const };
+    },
+  }),
+  'restore-end': nodeCommand({
+    description: 'Records that a full-cluster restore has finished.',
+    parameters: NO_PARAMETERS,
+    answer: z.object({}),
+    run: async (node) => {
+      const { data } = foldersOf(node);
+      await writeConfiguration(data, [{ name: RESTORED_FILE, text: String(Date.now()) }]);
+      await clearJoinMode(data);
+      return {};
+    },
+  }),
+};
+
+async function stageOf(dataFolder: string) {
+  if (await awaitsRestore(dataFolder)) return 'waits' as const;
+  const mode = await readJoinMode(dataFolder);
+  return isRestore(mode) ? mode : ('none' as const);
+}

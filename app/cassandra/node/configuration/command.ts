@@ -1,0 +1,193 @@
+/**
+ * `cassandra-node configuration`: renders Cassandra's configuration before startup, and shows or corrects drift at
+ * runtime.
+ */
+
+import { Command } from 'commander';
+import type { Log } from '../../../platform/log.ts';
+import { type RingNodeConfig, readRingNodeConfig } from '../config.ts';
+import { createManagementClient, type ManagementClient, ManagementError, managementUrl } from '../management/client.ts';
+import { removeEmptySegments } from './commit-log.ts';
+import { HINT_WINDOW_MS } from './description.ts';
+import { type Difference, fileDifferences } from './differences.ts';
+import { writeConfiguration } from './files.ts';
+import { isIsolated, isolateIfRestored } from './isolation.ts';
+import { readJoinMode } from './joining.ts';
+import {
+  filesOnDisk,
+  readStartedWith,
+  renderExpectedFiles,
+  STARTED_WITH_FILE,
+  startedWithText,
+  waitsForRestart,
+} from './own-configuration.ts';
+import type { RenderedFile } from './render.ts';
+import { RELOAD_MS_MAX, reloadCertificates, runningDifferences, setRunning } from './running.ts';
+import { validateVolume } from './volume.ts';
+
+const HOUR_MS = 3_600_000;
+/** Exit code when there are differences, as in `diff`. */
+const EXIT_DIFFERENT = 1;
+
+interface CommandDeps {
+  readonly environment: Readonly<Record<string, string | undefined>>;
+  readonly log: Log;
+  readonly now: () => number;
+  /** Prints the output of `show`. */
+  readonly print: (text: string) => void;
+}
+
+/** The result of a drift check. */
+interface Findings {
+  /** Files and runtime settings that differ from the expected configuration. */
+  readonly differences: readonly Difference[];
+  /** Settings that changed since Cassandra started and need a restart. */
+  readonly waitsForRestart: readonly Difference[];
+  /** `silent` if Cassandra did not report its runtime settings. */
+  readonly cassandra: 'asked' | 'silent';
+}
+
+export function configurationCommand(deps: CommandDeps): Command {
+  const command = new Command('configuration').description(
+    "Manages Cassandra's configuration files, which are generated from this node's settings.",
+  );
+  command
+    .command('render')
+    .description('Writes the configuration before Cassandra starts. Fails if starting would be unsafe.')
+    .option('--claim-volume', 'confirm that the data on a volume without an identity file belongs to this node', false)
+    .option('--though-away', 'start even if the node was down for so long that deleted data may reappear', false)
+    .action((options: RenderOptions) => render(deps, options));
+  command
+    .command('show')
+    .description('Lists configuration drift. Exits with 0 if there is none, otherwise with 1.')
+    .option('--json', 'print JSON', false)
+    .action(async ({ json }: { json: boolean }) => {
+      const { findings } = await inspect(deps);
+      deps.print(json ? JSON.stringify(findings, null, 2) : describeFindings(findings));
+      const different = findings.differences.length + findings.waitsForRestart.length > 0;
+      if (different) process.exitCode = EXIT_DIFFERENT;
+    });
+  command
+    .command('correct')
+    .description(
+      'Rewrites drifted files, applies runtime settings to Cassandra, and lists the settings that need a restart.',
+    )
+    .action(() => correct(deps));
+  return command;
+}
+
+interface RenderOptions {
+  readonly claimVolume: boolean;
+  readonly thoughAway: boolean;
+}
+
+async function render({ environment, log, now }: CommandDeps, options: RenderOptions): Promise<void> {
+  const config = readRingNodeConfig(environment);
+  const joins = await readJoinMode(config.RING_NODE_DATA_FOLDER);
+  const files = await renderExpectedFiles(config, { now: now(), joins });
+  const awayMs = await validateVolume(config, { ...options, now: now() });
+  if (awayMs > HINT_WINDOW_MS)
+    log.warn({ awayHours: Math.round(awayMs / HOUR_MS) }, 'down for longer than the hint window: repair this node');
+  const emptySegments = removeEmptySegments(config.RING_NODE_DATA_FOLDER);
+  if (emptySegments.length > 0)
+    log.warn({ files: emptySegments }, 'removed empty commit log segments left by a full disk');
+  const startedWith = { name: STARTED_WITH_FILE, text: startedWithText(files, { now: now(), joins }) };
+  const written = isolateIfRestored(files, joins);
+  await writeConfiguration(config.RING_NODE_CONFIGURATION_FOLDER, [...written, startedWith]);
+  log.info({ files: files.map(({ name }) => name) }, 'configuration written');
+}
+
+interface Inspection {
+  readonly config: RingNodeConfig;
+  readonly wanted: readonly RenderedFile[];
+  readonly findings: Findings;
+}
+
+async function inspect(deps: CommandDeps): Promise<Inspection> {
+  const config = readRingNodeConfig(deps.environment);
+  const folder = config.RING_NODE_CONFIGURATION_FOLDER;
+  const startedWith = await readStartedWith(folder);
+  const files = await renderExpectedFiles(config, { now: deps.now(), joins: startedWith?.joins });
+  const wanted = (await isIsolated(folder)) ? isolateIfRestored(files, startedWith?.joins) : files;
+  const onDisk = await filesOnDisk(
+    folder,
+    wanted.map(({ name }) => name),
+  );
+  const running = await readRuntimeDrift(config, yamlOf(wanted));
+  return {
+    config,
+    wanted,
+    findings: {
+      differences: [...fileDifferences(onDisk, wanted), ...(running ?? [])],
+      waitsForRestart: await waitsForRestart(config),
+      cassandra: running === undefined ? 'silent' : 'asked',
+    },
+  };
+}
+
+async function correct(deps: CommandDeps): Promise<void> {
+  const { config, wanted, findings } = await inspect(deps);
+  const { log } = deps;
+  // Log first, so that the old values are on record if the correction fails partway.
+  for (const difference of findings.differences) log.info({ ...difference }, 'correcting configuration drift');
+  for (const difference of findings.waitsForRestart) log.warn({ ...difference }, 'a setting needs a restart');
+  const places = new Set(findings.differences.map(({ place }) => place));
+  const changed = wanted.filter(({ name }) => places.has(name));
+  await writeConfiguration(config.RING_NODE_CONFIGURATION_FOLDER, changed);
+  if (findings.cassandra === 'asked')
+    await withManagement({ ...config, timeoutMs: RELOAD_MS_MAX }, async (management) => {
+      if (changed.some(({ secret }) => secret)) await reloadCertificates(management);
+      await setRunning(management, await runningDifferences(management, yamlOf(wanted)));
+    });
+  else log.warn('Cassandra is not responding: the files take effect at its next start');
+  log.info({ corrected: findings.differences.length }, 'configuration is up to date');
+}
+
+/** @returns undefined if Cassandra does not respond, or is still registering its MBeans during startup. */
+async function readRuntimeDrift(config: RingNodeConfig, yaml: string): Promise<readonly Difference[] | undefined> {
+  try {
+    const running = await withManagement(config, (management) => runningDifferences(management, yaml));
+    return running.map(({ difference }) => difference);
+  } catch (error) {
+    if (error instanceof ManagementError && error.code !== 'UNEXPECTED') return undefined;
+    throw error;
+  }
+}
+
+async function withManagement<Result>(
+  { RING_NODE_MANAGEMENT_PORT: port, timeoutMs }: RingNodeConfig & { readonly timeoutMs?: number },
+  ask: (management: ManagementClient) => Promise<Result>,
+): Promise<Result> {
+  const management = createManagementClient({
+    url: managementUrl(port),
+    ...(timeoutMs === undefined ? {} : { timeoutMs }),
+  });
+  try {
+    return await ask(management);
+  } finally {
+    await management.close();
+  }
+}
+
+function yamlOf(files: readonly RenderedFile[]): string {
+  return files.find(({ name }) => name === 'cassandra.yaml')?.text ?? '';
+}
+
+function describeFindings({ differences, waitsForRestart, cassandra }: Findings): string {
+  const line = ({ place, setting, before, after }: Difference) =>
+    `  ${place}: ${setting}: ${before ?? 'nothing'} -> ${after ?? 'nothing'}`;
+  const part = (title: string, list: readonly Difference[]) => (list.length === 0 ? [] : [title, ...list.map(line)]);
+  const lines = [
+    ...part(
+      'drift that `configuration correct` fixes at runtime:',
+      differences.filter(({ applies }) => applies === 'live'),
+    ),
+    ...part(
+      'drift that `configuration correct` fixes for the next start:',
+      differences.filter(({ applies }) => applies === 'restart'),
+    ),
+    ...part('needs a Cassandra restart:', waitsForRestart),
+    ...(cassandra === 'silent' ? ['Cassandra is not responding: only files were checked'] : []),
+  ];
+  return lines.length === 0 ? 'no configuration drift' : lines.join('\n');
+}

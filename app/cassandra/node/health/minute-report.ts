@@ -1,0 +1,42 @@
+/** Logs a node's metrics every minute, and updates the last-seen time on its volume. */
+
+import type { Log } from '../../../platform/log.ts';
+import { eachMinute } from './each-minute.ts';
+import type { Observer } from './observer.ts';
+import { createDeltaTracker } from './peer-metrics.ts';
+
+interface ReportOptions {
+  readonly observer: Observer;
+  readonly log: Log;
+  /** Records on the volume that the node is currently a cluster member. */
+  readonly markSeen: () => Promise<void>;
+  /** @default 60,000 */
+  readonly everyMs?: number;
+}
+
+/**
+ * Reports immediately and then every minute. Metrics are written as a log line, like all dashboard data. Failing checks
+ * are logged whenever they change.
+ * @returns a function that stops the reports.
+ */
+export function logEachMinute({ observer, log, markSeen, everyMs }: ReportOptions): () => void {
+  let previouslyFailing: string | undefined;
+  const growth = createDeltaTracker();
+  const report = async () => {
+    const [health, figures] = await Promise.all([observer.health(), observer.figures()]);
+    // Log the increase, because the cumulative count would report the same dropped hints every minute.
+    const hintsNotKept = figures.cassandra === null ? {} : growth(figures.cassandra.hints.notKept);
+    log.info({ well: health.well, figures: { ...figures, hintsNotKept } }, 'figures');
+    const failing = health.checks.filter(({ well }) => !well);
+    const names = failing.map(({ check }) => check).join();
+    if (previouslyFailing !== names && failing.length > 0)
+      log.warn({ unwell: failing.map(({ check, why }) => `${check}: ${why ?? 'no'}`) }, 'the node is unhealthy');
+    if (previouslyFailing !== names && failing.length === 0) log.info('the node is healthy');
+    previouslyFailing = names;
+    if (health.member) await markSeen();
+  };
+  return eachMinute(report, {
+    everyMs,
+    onError: (error) => log.error({ err: error }, 'the health report failed'),
+  });
+}

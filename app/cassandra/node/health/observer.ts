@@ -1,0 +1,91 @@
+/** Computes a node's health and metrics, each with a timeout and at most once per second. */
+
+import { join } from 'node:path';
+import { cachedCall, singleFlight } from '../../../platform/bounded-calls.ts';
+import type { RingNodeConfig } from '../config.ts';
+import { configurationDrift } from '../configuration/own-configuration.ts';
+import { readNodeRoute } from '../identity/node-route.ts';
+import { findRoutingProblem } from '../identity/routing.ts';
+import type { ManagementClient } from '../management/client.ts';
+import { readRepairMetrics } from '../repair/records.ts';
+import { getExpiries, readUsedCertificates } from './certificates.ts';
+import { type Check, evaluateChecks, tryRead } from './checks.ts';
+import { readClockOffset } from './clock.ts';
+import { combineMetrics, type NodeMetrics, readCassandraMetrics } from './metrics.ts';
+import { isMember, ownState } from './node-view.ts';
+import { hintBytes, readVolumeState } from './volume.ts';
+
+const EVERY_MS = 1000;
+/** The drift check reads every configuration file, and these rarely change. */
+const DRIFT_EVERY_MS = 10_000;
+/** A volume slower than this delays clients too. */
+const FILES_MS_MAX = 1500;
+/** The routing check starts `ip` four times. */
+const ROUTING_EVERY_MS = 5000;
+const ROUTING_MS_MAX = 3500;
+/** Longer than each individual timeout. */
+const READ_MS_MAX = 4000;
+
+export interface Health {
+  readonly node: string;
+  readonly well: boolean;
+  /** Whether Cassandra is currently a cluster member, even if it is unhealthy. */
+  readonly member: boolean;
+  readonly checks: readonly Check[];
+}
+
+export interface Observer {
+  health(): Promise<Health>;
+  figures(): Promise<NodeMetrics>;
+}
+
+interface ObserverDeps {
+  readonly config: RingNodeConfig;
+  readonly management: ManagementClient;
+  readonly now: () => number;
+}
+
+export function createObserver({ config, management, now }: ObserverDeps): Observer {
+  const { RING_NODE_NAME: name, RING_NODE_DATA_CENTRE: dataCentre, RING_NODE_DATA_FOLDER: folder } = config;
+  const volume = singleFlight(FILES_MS_MAX, () =>
+    readVolumeState(folder, { mayBeFolder: config.RING_NODE_VOLUME === 'folder' }),
+  );
+  const storedHints = singleFlight(FILES_MS_MAX, () => hintBytes(join(folder, 'hints')));
+  const certificates = singleFlight(FILES_MS_MAX, async () =>
+    getExpiries(await readUsedCertificates(config.RING_NODE_CONFIGURATION_FOLDER)),
+  );
+  const repaired = singleFlight(FILES_MS_MAX, () => readRepairMetrics(folder, now()));
+  const drift = cachedCall({ everyMs: DRIFT_EVERY_MS, timeoutMs: FILES_MS_MAX, now }, () => configurationDrift(config));
+  const routing = cachedCall({ everyMs: ROUTING_EVERY_MS, timeoutMs: ROUTING_MS_MAX, now }, async () => {
+    const route = await readNodeRoute();
+    return route && { problem: await findRoutingProblem(route) };
+  });
+  const limits = { everyMs: EVERY_MS, timeoutMs: READ_MS_MAX, now };
+  return {
+    health: cachedCall(limits, async () => {
+      const [cassandra, volumeState, drifted, routed] = await Promise.all([
+        tryRead(async () => (await management.ask(ownState))[0]),
+        tryRead(volume),
+        tryRead(drift),
+        tryRead(routing),
+      ]);
+      const checks = evaluateChecks({ cassandra, volume: volumeState, drift: drifted, routing: routed }, config);
+      const member = 'value' in cassandra && isMember(cassandra.value);
+      return { node: name, well: checks.every(({ well }) => well), member, checks };
+    }),
+    figures: cachedCall(limits, async () => {
+      const [cassandra, volumeState, storedHintBytes, certificateEnds, repairs, clock] = await Promise.all([
+        tryRead(() => readCassandraMetrics(management)),
+        tryRead(volume),
+        tryRead(storedHints),
+        tryRead(certificates),
+        tryRead(repaired),
+        readClockOffset(),
+      ]);
+      return combineMetrics(
+        { name, dataCentre, now: now() },
+        { cassandra, volume: volumeState, storedHintBytes, certificateEnds, repairs, clock },
+      );
+    }),
+  };
+}

@@ -1,0 +1,59 @@
+/** Attaches the node's persistent network interface and configures its routes. Runs at boot, before Cassandra. */
+
+import { EC2Client } from '@aws-sdk/client-ec2';
+import { AttachError } from '../../../host/boot/attach-error.ts';
+import { readMachineIdentity, readSubnetOf } from '../../../host/boot/metadata.ts';
+import { pollUntil } from '../../../host/boot/poll.ts';
+import type { Environment } from '../../../platform/config.ts';
+import type { Log } from '../../../platform/log.ts';
+import type { RingNodeConfig } from '../config.ts';
+import { attachInterface } from './interface.ts';
+import { excludeFromNetworkd, writeNodeRoute } from './node-route.ts';
+import { addressInSubnet, ensureRouted, waitForLink } from './routing.ts';
+
+const ATTEMPTS_MAX = 4;
+/** Total timeout. The previous instance may still be shutting down. */
+const WAIT_MS_MAX = 600_000;
+/** EC2 API rate limits are shared by all instances in the account. */
+const POLL_EVERY_MS = 2000;
+
+export interface IdentityDeps {
+  /** Tests can point it at another metadata service. */
+  readonly environment: Environment;
+  readonly log: Log;
+  readonly now: () => number;
+}
+
+/**
+ * Attaches the interface and routes its address. Idempotent, so it runs at every boot and can be retried.
+ * `machine.js attach` has already attached the volume, so traffic never arrives before the data. This fixed order also
+ * prevents a deadlock between two instances.
+ * @throws AttachError
+ */
+export async function attachIdentity(config: RingNodeConfig, { environment, log, now }: IdentityDeps): Promise<void> {
+  const { RING_NODE_INTERFACE_TAG: tag, RING_NODE_ADDRESS: address, RING_NODE_STORAGE_PORT: storagePort } = config;
+  const machine = await readMachineIdentity(environment);
+  log.info({ ...machine, ringNode: config.RING_NODE_NAME }, 'machine known');
+
+  const pollOptions = { endsAt: now() + WAIT_MS_MAX, pollEveryMs: POLL_EVERY_MS, now };
+  // Data centers are named after their regions.
+  const ec2 = new EC2Client({ region: config.RING_NODE_DATA_CENTRE, maxAttempts: ATTEMPTS_MAX });
+  const attaching = attachInterface({ ec2, log }, { tag, address, ...machine }, pollOptions);
+  const { id: interfaceId, macAddress } = await attaching.finally(() => ec2.destroy());
+  log.info({ interfaceId, address }, 'network interface attached');
+  await excludeFromNetworkd(macAddress);
+
+  const subnet = await pollUntil(pollOptions, () => readSubnetOf(environment, macAddress));
+  if (subnet === undefined) {
+    throw new AttachError(
+      'METADATA_UNAVAILABLE',
+      `timed out waiting for ${interfaceId} to appear in the instance metadata`,
+    );
+  }
+  const own = addressInSubnet(address, subnet);
+  const link = await waitForLink(macAddress, pollOptions);
+  log.info({ interfaceId, link }, 'link found');
+  await ensureRouted(link, own, { storagePort });
+  await writeNodeRoute({ macAddress, ...own, storagePort });
+  log.info({ link, ...own }, 'address routed');
+}

@@ -1,0 +1,50 @@
+/** `cassandra-node keep-routes`: restores the node's address and routes after another program has changed them. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Command } from 'commander';
+import { AttachError } from '../../../host/boot/attach-error.ts';
+import type { Log } from '../../../platform/log.ts';
+import { type NodeRoute, ROUTE_FILE, readNodeRoute } from './node-route.ts';
+import { ensureRouted, findLink, findRoutingProblem } from './routing.ts';
+
+/** Other nodes mark a silent node as down after about 20 s. */
+const CHECK_INTERVAL_MS = 5000;
+
+export function keepRoutesCommand({ log }: { readonly log: Log }): Command {
+  return new Command('keep-routes')
+    .description("Checks the node's address and routes every 5 s, and restores them. Runs until it is stopped.")
+    .action(async () => {
+      const route = await readNodeRoute();
+      if (route === undefined) {
+        throw new AttachError('LINK_MISSING', `${ROUTE_FILE} does not exist: run "cassandra-node identity" first`);
+      }
+      const restore = createRouteRestorer(route, log);
+      for (;;) {
+        await restore();
+        await sleep(CHECK_INTERVAL_MS);
+      }
+    });
+}
+
+/** @returns a function that checks and restores once. It logs a problem that persists only the first time. */
+export function createRouteRestorer(route: NodeRoute, log: Log): () => Promise<void> {
+  let remaining: string | undefined;
+  return async () => {
+    const found = await findRoutingProblem(route);
+    const reported = remaining;
+    remaining = found === undefined ? undefined : await restoreRoutes(route);
+    if (remaining === undefined) {
+      const reason = found ?? reported;
+      if (reason !== undefined) log.warn({ address: route.address, reason }, 'routes restored');
+    } else if (remaining !== reported) {
+      log.error({ address: route.address, reason: remaining }, 'routes cannot be restored');
+    }
+  };
+}
+
+/** @returns the problem that remains. */
+async function restoreRoutes(route: NodeRoute): Promise<string | undefined> {
+  const link = await findLink(route.macAddress);
+  if (link !== undefined) await ensureRouted(link, route, route);
+  return findRoutingProblem(route);
+}

@@ -1,0 +1,61 @@
+/**
+ * Node commands for manual repairs. Starting and polling are separate, so that the operator CLI can be interrupted and
+ * resume.
+ */
+
+import * as z from 'zod';
+import { NO_PARAMETERS, nodeCommand } from '../commands/node-command.ts';
+import { javaStart, REPAIR_KINDS, repairStatusRequest, startRepairRequest } from './jmx-requests.ts';
+import { record } from './records.ts';
+
+/** Cassandra works out what to repair before it responds. */
+const BEGIN_MS_MAX = 20_000;
+/** JVM start time in ms. Repair numbers are only valid while it is unchanged. Older releases omit it. */
+const startedAt = z.number().optional();
+
+export const REPAIR_COMMANDS = {
+  'repair-begin': nodeCommand({
+    description: 'Starts a repair of a keyspace. Prints the repair number, or 0 if there are no other replicas.',
+    parameters: z.strictObject({
+      keyspace: z.string().regex(/^\w{1,48}$/),
+      what: z.enum(REPAIR_KINDS),
+      ranges: z.enum(['own', 'primary']),
+      withoutAway: z.boolean().optional(),
+    }),
+    answer: z.object({ number: z.number(), startedAt }),
+    jmxTimeoutMs: BEGIN_MS_MAX,
+    run: async ({ management }, request) => {
+      const [number, { StartTime }] = await management.ask(startRepairRequest(request), javaStart);
+      return { number, startedAt: StartTime };
+    },
+  }),
+  'repair-look': nodeCommand({
+    description: 'Prints the state of the repair with the given number.',
+    parameters: z.strictObject({ number: z.int().min(1) }),
+    answer: z.object({ state: z.enum(['running', 'done', 'failed', 'unknown']), said: z.string(), startedAt }),
+    run: async ({ management }, { number }) => {
+      const [state, { StartTime }] = await management.ask(repairStatusRequest(number), javaStart);
+      return { ...state, startedAt: StartTime };
+    },
+  }),
+  'repair-note': nodeCommand({
+    description: "Records a completed full repair, for this node's metrics.",
+    parameters: NO_PARAMETERS,
+    answer: z.object({}),
+    run: async ({ folders }) => {
+      const now = Date.now();
+      const at = new Date(now).toISOString();
+      if (folders !== undefined) await record(folders.data, { rows: at, decisions: at }, now);
+      return {};
+    },
+  }),
+  'repair-note-hints': nodeCommand({
+    description: 'Records the dropped-hint counts that a repair of this node has covered.',
+    parameters: z.strictObject({ hintsMadeUp: z.record(z.string().regex(/^[\w./-]{1,80}$/), z.number()) }),
+    answer: z.object({}),
+    run: async ({ folders }, changes) => {
+      if (folders !== undefined) await record(folders.data, changes, Date.now());
+      return {};
+    },
+  }),
+};

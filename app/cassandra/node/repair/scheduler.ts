@@ -1,0 +1,117 @@
+/**
+ * Records the outcome of Cassandra's scheduled repairs, and runs a daily Paxos repair, which that schedule does not
+ * include.
+ */
+
+import type { Log } from '../../../platform/log.ts';
+import { type ManagementClient, ManagementError } from '../management/client.ts';
+import { membersAndKeyspaces, repairStatusRequest, scheduledRound, startRepairRequest } from './jmx-requests.ts';
+import { readRecords, record } from './records.ts';
+
+/**
+ * The keyspace that uses cross-region LWTs. They are accepted by a global quorum, but the coordinator waits for the
+ * commit only in its own data center. A Paxos repair must commit them to a quorum before the Paxos state expires after
+ * ten days.
+ */
+const PAXOS_KEYSPACE = 'picl_claims';
+const DAY_MS = 86_400_000;
+const RETRY_MS = 600_000;
+
+interface SchedulerDeps {
+  readonly management: ManagementClient;
+  /** The node's own address. */
+  readonly address: string;
+  readonly dataFolder: string;
+  readonly log: Log;
+  readonly now: () => number;
+}
+
+/** Returns a function to call every minute. Failed JMX requests are retried on the next call. */
+export function createRepairScheduler(deps: SchedulerDeps): () => Promise<void> {
+  const trackAutoRepair = createAutoRepairTracker(deps);
+  const repairPaxos = createPaxosRepairer(deps);
+  return async () => {
+    if ((await readRecords(deps.dataFolder)) === undefined) await record(deps.dataFolder, {}, deps.now());
+    for (const step of [trackAutoRepair, repairPaxos]) {
+      await step().catch((error: unknown) => {
+        // Cassandra is down or starting, which the health checks already report.
+        if (!(error instanceof ManagementError)) throw error;
+      });
+    }
+  };
+}
+
+function createAutoRepairTracker({ management, dataFolder, log, now }: SchedulerDeps): () => Promise<void> {
+  let idleAfter: string | undefined;
+  return async () => {
+    const [{ StartTime }, running, failed, skipped, skippedTables, ...turns] = await management.ask(...scheduledRound);
+    const rounds = turns.reduce((sum, { Count }) => sum + Count, 0);
+    const round = `${StartTime}/${rounds}`;
+    // Cassandra counts a round shortly before it reports it as running, so require two consecutive idle readings.
+    const hasEnded = running.Value === 0 && idleAfter === round;
+    idleAfter = running.Value === 0 ? round : undefined;
+    if (!hasEnded || rounds === 0 || (await readRecords(dataFolder))?.round === round) return;
+    const unrepaired = { failedRanges: failed.Value, skippedRanges: skipped.Value, skippedTables: skippedTables.Value };
+    const isComplete = Object.values(unrepaired).every((count) => count === 0);
+    await record(dataFolder, { round, ...(isComplete ? { rows: isoTime(now()) } : {}) }, now());
+    if (isComplete) log.info('scheduled repair completed');
+    else log.warn(unrepaired, 'scheduled repair was incomplete: the next round retries');
+  };
+}
+
+function createPaxosRepairer({ management, address, dataFolder, log, now }: SchedulerDeps): () => Promise<void> {
+  let running: number | undefined;
+  let triedAt = Number.NEGATIVE_INFINITY;
+  const done = async () => {
+    await record(dataFolder, { decisions: isoTime(now()) }, now());
+    log.info('Paxos repair completed');
+  };
+  return async () => {
+    if (running !== undefined) {
+      const [{ state, said }] = await management.ask(repairStatusRequest(running));
+      if (state === 'running') return;
+      running = undefined;
+      if (state === 'done') await done();
+      else log.warn({ reason: said }, 'Paxos repair failed and will be retried');
+      return;
+    }
+    if (now() - triedAt < RETRY_MS) return;
+    const [{ EndpointToHostId, Keyspaces }] = await management.ask(membersAndKeyspaces);
+    const { decisions } = (await readRecords(dataFolder)) ?? {};
+    const isDue = isPaxosRepairDue({ now: now(), address, members: Object.keys(EndpointToHostId), last: decisions });
+    if (!isDue || !Keyspaces.includes(PAXOS_KEYSPACE)) return;
+    triedAt = now();
+    const [number] = await management.ask(
+      startRepairRequest({ keyspace: PAXOS_KEYSPACE, what: 'decisions', ranges: 'primary' }),
+    );
+    // Zero means that there are no other replicas.
+    if (number === 0) await done();
+    else running = number;
+  };
+}
+
+interface SlotOptions {
+  readonly now: number;
+  readonly address: string;
+  /** Addresses of all cluster members, up or down. */
+  readonly members: readonly string[];
+  /** Time of the node's last Paxos repair, if any. */
+  readonly last: string | undefined;
+}
+
+/**
+ * Whether the node's Paxos repair is due. Each node has a fixed time slot in the day, which avoids overlaps without
+ * coordination.
+ */
+export function isPaxosRepairDue({ now, address, members, last }: SlotOptions): boolean {
+  const slot = [...members].sort().indexOf(address);
+  if (slot < 0) return false;
+  const slotMs = DAY_MS / members.length;
+  const dayStart = Math.floor(now / DAY_MS) * DAY_MS;
+  const slotStart = dayStart + slot * slotMs;
+  return now >= slotStart && now < slotStart + slotMs && (last === undefined || Date.parse(last) < slotStart);
+}
+
+function isoTime(ms: number): string {
+  return new Date(ms).toISOString();
+}

@@ -1,0 +1,189 @@
+/** Defines `picl-idp nodes`, `users`, `secrets` and `purge`, which manage storage nodes and user assignments. */
+
+import { Command, InvalidArgumentError, Option } from 'commander';
+import { SERVICE_PATTERNS, SYNC_SERVICE } from '../../domain/assignments/services.ts';
+import { integerUpTo, jsonOption, originOf, readEndpoint } from '../options.ts';
+import { knownNodeAddress, newNodeAddress, userAddress } from './node-address.ts';
+
+const RETENTION_DAYS = 7;
+const USERS_PER_SECOND = 10;
+const parseCount = integerUpTo(999_999_999);
+
+/** Creates a subcommand with the shared options. */
+function command(name: string, description: string): Command {
+  const service = new Option('--service <name>', 'service name')
+    .choices(Object.keys(SERVICE_PATTERNS))
+    .default(SYNC_SERVICE);
+  return new Command(name)
+    .description(description)
+    .option('--data <folder>', 'data folder of a box running on this host', 'data')
+    .option('--dbwriter <url>', 'URL of remote dbwriters, as configured on them; requires --operator-secret', originOf)
+    .option(
+      '--contact <host:port>',
+      'address to connect to instead of the dbwriter URL, for example a tunnel endpoint',
+      readEndpoint,
+    )
+    .option('--operator-secret <reference>', 'secret that signs operator requests: file:/PATH or secretsmanager:NAME')
+    .option('--signing-secret <reference>', 'secrets that nodes share with token servers, for commands that need them')
+    .addOption(service)
+    .addOption(jsonOption());
+}
+
+export function nodesCommand(): Command {
+  const nodes = new Command('nodes').description('Manages the storage nodes to which users are assigned.');
+  nodes.addCommand(
+    command('list', 'Lists the nodes and their utilization.').action(async (options) => {
+      const { listNodes } = await import('./nodes.ts');
+      process.exitCode = await listNodes(options, console);
+    }),
+  );
+  nodes.addCommand(
+    command('add', 'Adds a node and prints the new secret to configure on it.')
+      .argument('<node>', 'node URL, for example https://node1.example.org', newNodeAddress)
+      .requiredOption('--capacity <users>', 'maximum number of users', parseCount)
+      .action(async (node: string, options) => {
+        const { addNode } = await import('./nodes.ts');
+        process.exitCode = await addNode(node, options, console);
+      }),
+  );
+  nodes.addCommand(
+    command('update', "Changes a node's capacity or state.")
+      .argument('<node>', 'node URL', knownNodeAddress)
+      .option('--capacity <users>', 'maximum number of users', parseCount)
+      .option('--closed', 'assign no new users to it')
+      .option('--no-closed', 'assign new users to it again')
+      .option('--down', 'mark it as down: it gets no new users, and nothing is purged from it')
+      .option('--no-down', 'mark it as up again')
+      .action(async (node: string, options) => {
+        const { updateNode } = await import('./nodes.ts');
+        process.exitCode = await updateNode(node, options, console);
+      }),
+  );
+  nodes.addCommand(
+    command(
+      'drain',
+      'Closes a node and moves its users to other nodes at a steady rate. Clients upload all their data again.',
+    )
+      .argument('<node>', 'node URL', knownNodeAddress)
+      .option('--per-second <users>', 'users to move per second', parseCount, USERS_PER_SECOND)
+      .option('--dry-run', 'only print how many users would move', false)
+      .addHelpText('after', '\nSafe to interrupt. Run it again to move the remaining users.')
+      .action(async (node: string, options) => {
+        const { drainNode } = await import('./drain.ts');
+        process.exitCode = await drainNode(node, options, console);
+      }),
+  );
+  nodes.addCommand(
+    command('compromise', 'Unassigns all users from a node immediately and stops issuing tokens for it.')
+      .argument('<node>', 'node URL', knownNodeAddress)
+      .addHelpText('after', '\nPrints the steps that make the node reject tokens that were already issued.')
+      .action(async (node: string, options) => {
+        const { compromiseNode } = await import('./nodes.ts');
+        process.exitCode = await compromiseNode(node, options, console);
+      }),
+  );
+  nodes.addCommand(
+    command('remove', 'Removes a node permanently.')
+      .argument('<node>', 'node URL', knownNodeAddress)
+      .option('--force', 'remove the node even if it holds user data', false)
+      .action(async (node: string, options) => {
+        const { removeNode } = await import('./nodes.ts');
+        process.exitCode = await removeNode(node, options, console);
+      }),
+  );
+  return nodes;
+}
+
+export function usersCommand(): Command {
+  const users = new Command('users').description('Manages individual users of a service.');
+  const user = "the account's email address, or the service user id UID@HOST";
+  users.addCommand(
+    command('show', "Prints a user's details.")
+      .argument('<address>', user, userAddress)
+      .action(async (email: string, options) => {
+        const { showUser } = await import('./users.ts');
+        process.exitCode = await showUser(email, options, console);
+      }),
+  );
+  users.addCommand(
+    command('pin', 'Assigns a user to the given node, even if it is full or closed.')
+      .argument('<address>', user, userAddress)
+      .argument('<node>', 'node URL', knownNodeAddress)
+      .action(async (email: string, node: string, options) => {
+        const { pinUser } = await import('./users.ts');
+        process.exitCode = await pinUser({ email, node }, options, console);
+      }),
+  );
+  users.addCommand(
+    command('migrate', 'Moves a user to another node. Clients upload all their data again.')
+      .argument('<address>', user, userAddress)
+      .action(async (email: string, options) => {
+        const { migrateUser } = await import('./users.ts');
+        process.exitCode = await migrateUser(email, options, console);
+      }),
+  );
+  users.addCommand(
+    command('switch', "Swaps a user's active Sync data with a set that was kept when the server's URL changed.")
+      .argument('<address>', user, userAddress)
+      .option('--set <number>', 'the kept set, as `users show` lists it', integerUpTo(999_999), 1)
+      .addHelpText('after', '\nNothing is deleted: the same command switches back.')
+      .action(async (email: string, options) => {
+        const { switchUser } = await import('./users.ts');
+        process.exitCode = await switchUser(email, options, console);
+      }),
+  );
+  users.addCommand(
+    command('retire', "Permanently revokes a user's credentials for every service.")
+      .argument('<address>', user, userAddress)
+      .action(async (email: string, options) => {
+        const { retireUser } = await import('./users.ts');
+        process.exitCode = await retireUser(email, options, console);
+      }),
+  );
+  return users;
+}
+
+export function secretsCommand(): Command {
+  const secrets = new Command('secrets').description(
+    'Manages the secrets that storage nodes share with token servers.',
+  );
+  secrets.addCommand(
+    command('show', "Prints the line for a node's secrets file.")
+      .argument('<node>', 'node URL', knownNodeAddress)
+      .action(async (node: string, options) => {
+        const { showSecrets } = await import('./secrets.ts');
+        process.exitCode = await showSecrets(node, options, console);
+      }),
+  );
+  secrets.addCommand(
+    command('rotate', "Rotates a node's secret. Tokens are signed with the new secret as soon as the node accepts it.")
+      .argument('<node>', 'node URL', knownNodeAddress)
+      .option('--in <hours>', 'activate the secret after this delay without probing the node; 0 for immediately', hours)
+      .addHelpText(
+        'after',
+        '\nSafe to interrupt. Run it again to resume with the same new secret. With --dbwriter and no terminal, the default is --in 1.',
+      )
+      .action(async (node: string, options) => {
+        const { rotateSecret } = await import('./secrets.ts');
+        process.exitCode = await rotateSecret(node, options, console);
+      }),
+  );
+  return secrets;
+}
+
+export function purgeCommand(): Command {
+  return command('purge', 'Deletes the data that users have left on their former nodes.')
+    .option('--older-than <days>', 'minimum time since the user left the node', parseCount, RETENTION_DAYS)
+    .option('--force', 'for nodes that are down, drop the assignment records without deleting the data', false)
+    .option('--dry-run', 'only print whose data would be deleted', false)
+    .action(async (options) => {
+      const { purge } = await import('./purge.ts');
+      process.exitCode = await purge(options, console);
+    });
+}
+
+function hours(text: string): number {
+  const number = Number(text);
+  if (!/^\d+(\.\d+)?$/.test(text) || number > 720) throw new InvalidArgumentError('allowed: 0 to 720.');
+  return number;
+}

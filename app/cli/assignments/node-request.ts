@@ -1,0 +1,61 @@
+/** Sends a Hawk-signed request to a storage node on behalf of a user, with a token issued from the node's secret. */
+
+import { randomBytes } from 'node:crypto';
+import { request } from 'undici';
+import { createTokenSigner } from '../../domain/assignments/service-token.ts';
+import { SERVICE_PATTERNS } from '../../domain/assignments/services.ts';
+import { endpointOf, type TokenUser, tokenPayload } from '../../domain/assignments/token-payload.ts';
+import { writeHawkHeader } from '../../platform/hawk/header.ts';
+import { hawkMac, portOf } from '../../platform/hawk/mac.ts';
+
+const TOKEN_SECONDS = 300;
+
+export interface NodeRequest {
+  readonly method: 'GET' | 'DELETE';
+  /** The path relative to the user's endpoint. */
+  readonly path: string;
+  readonly service: string;
+  readonly user: Omit<TokenUser, 'deviceId'>;
+  /** The node's secret. */
+  readonly secret: string;
+  readonly metricsKey: string;
+  readonly msMax: number;
+}
+
+/**
+ * @returns the response status, and whether the response came from a storage server.
+ * @throws Error on a connection failure or timeout
+ */
+export async function requestStorageNode({
+  method,
+  path,
+  service,
+  user,
+  secret,
+  metricsKey,
+  msMax,
+}: NodeRequest): Promise<{ readonly status: number; readonly isStorage: boolean }> {
+  const ts = Math.floor(Date.now() / 1000);
+  const payload = tokenPayload(
+    { ...user, deviceId: undefined },
+    { metricsKey, expiresAt: ts + TOKEN_SECONDS, salt: randomBytes(3).toString('hex') },
+  );
+  const { id, key } = createTokenSigner(secret)(payload);
+  const url = new URL(endpointOf(SERVICE_PATTERNS[service] ?? '', { ...user, service }) + path);
+  const signed = { ts, nonce: randomBytes(6).toString('hex') };
+  const mac = hawkMac(Buffer.from(key), {
+    ...signed,
+    method,
+    resource: url.pathname,
+    host: url.hostname,
+    port: portOf(url),
+  });
+  const { statusCode, headers, body } = await request(url, {
+    method,
+    headers: { authorization: writeHawkHeader({ id, ...signed, mac }) },
+    signal: AbortSignal.timeout(msMax),
+  });
+  await body.dump();
+  // Every storage server response has this header. A proxy without its backend may return 404 or 200 for any request.
+  return { status: statusCode, isStorage: headers['x-weave-timestamp'] !== undefined };
+}

@@ -1,0 +1,146 @@
+/** Implements `picl-idp nodes list`, `add`, `update`, `compromise` and `remove`. */
+
+import { secretsLine } from '../../domain/assignments/node-secrets.ts';
+import { withNewNodeSecret, withNodeSecret, withoutPendingSecret } from '../../domain/assignments/signing-secret.ts';
+import type { NodeWriter } from '../../storage/commands/table.ts';
+import { withDbwriters } from '../dbwriter-target.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../options.ts';
+import { printOutcome, type ServiceOptions } from './outcomes.ts';
+import { changeNodeSecrets } from './signing-secret-store.ts';
+
+const COLUMNS = ['node', 'users', 'capacity', 'state'] as const;
+
+export async function listNodes(options: ServiceOptions, output: Output): Promise<number> {
+  const { nodes } = await withDbwriters(options, (writer) => writer.listNodes({ service: options.service }));
+  if (options.json) {
+    output.log(JSON.stringify(nodes));
+    return EXIT_OK;
+  }
+  const rows = nodes.map(({ node, load, capacity, closed, down }) => {
+    const state = [down ? 'down' : '', closed ? 'closed' : ''].filter(Boolean).join(', ') || 'open';
+    return [node, String(load), String(capacity), state];
+  });
+  const widths = COLUMNS.map((name, column) =>
+    Math.max(...[name, ...rows.map((row) => row[column] ?? '')].map(({ length }) => length)),
+  );
+  for (const row of [COLUMNS, ...rows])
+    output.log(
+      row
+        .map((text, column) => text.padEnd(widths[column] ?? 0))
+        .join('  ')
+        .trimEnd(),
+    );
+  return EXIT_OK;
+}
+
+export function addNode(
+  node: string,
+  options: ServiceOptions & { readonly capacity: number },
+  output: Output,
+): Promise<number> {
+  const { service, capacity, json } = options;
+  return withDbwriters(options, async (writer, signingSecret) => {
+    // Create the secret first, because no tokens can be issued for a node without one.
+    const secret = await changeNodeSecrets(signingSecret, node, (before) =>
+      withNodeSecret(before, { node, now: Date.now() }),
+    );
+    const added = await writer.addNode({ service, node, capacity });
+    const line = secretsLine(secret.nodeSecrets, node);
+    if (json) return printOutcome({ ...added, secretsLine: line }, 'added', { json, output, about: node });
+    const isKnown = added.outcome === 'known-node';
+    if (added.outcome !== 'added' && !isKnown) return printOutcome(added, 'added', { json, output, about: service });
+    if (isKnown)
+      output.error(`node ${node} already exists: change it with picl-idp nodes update. Its secret is still:`);
+    else output.log("added; put this line in the node's secrets file, or use its last part as the master secret:");
+    output.log(line);
+    return isKnown ? EXIT_FAILURE : EXIT_OK;
+  });
+}
+
+export async function updateNode(
+  node: string,
+  options: ServiceOptions & Omit<Parameters<NodeWriter['updateNode']>[0], 'node'>,
+  output: Output,
+): Promise<number> {
+  const { service, capacity, closed, down, json } = options;
+  const result = await withDbwriters(options, (writer) => writer.updateNode({ service, node, capacity, closed, down }));
+  return printOutcome(result, 'updated', { json, output, about: node });
+}
+
+/** How long token servers may cache a node's state. */
+const NODE_CACHE_SECONDS = 5;
+
+export async function compromiseNode(node: string, options: ServiceOptions, output: Output): Promise<number> {
+  const { service, json } = options;
+  const { revoked, renewed } = await withDbwriters(options, async (writer, signingSecret) => {
+    const result = await writer.revokeNode({ service, node });
+    return {
+      revoked: result,
+      renewed: result.outcome === 'revoked' ? await renewSecret(signingSecret, node) : undefined,
+    };
+  });
+  if (renewed === undefined || json)
+    return printOutcome({ ...revoked, ...renewed }, 'revoked', { json, output, about: node });
+  output.log(
+    `token servers stop issuing tokens for ${node} within ${NODE_CACHE_SECONDS} s; its users get other nodes at their next sign-in`,
+  );
+  output.log(
+    'the node accepts existing tokens until they expire or its secrets are replaced. The storage service of `npm start` replaces its secrets within 10 s; on any other node, do this now:',
+  );
+  if ('secretsLine' in renewed) {
+    output.log(
+      "  replace the node's line in its secrets file with this one, or use the last part as the master secret, and restart storage:",
+    );
+    output.log(`  ${renewed.secretsLine}`);
+    output.log(
+      `then wait at least 30 s and, once the node can be trusted again, run: picl-idp nodes update ${node} --no-closed`,
+    );
+  } else {
+    output.log(
+      `  stop storage. This node's secrets cannot be replaced individually (${renewed.secretsKept}): bring it back under another address`,
+    );
+  }
+  return EXIT_OK;
+}
+
+/** Replaces all of a node's secrets with a new one. Returns the reason as `secretsKept` if that fails. */
+async function renewSecret(
+  signingSecret: string,
+  node: string,
+): Promise<{ readonly secretsLine: string } | { readonly secretsKept: string }> {
+  try {
+    const now = Date.now();
+    const secret = await changeNodeSecrets(signingSecret, node, (before) =>
+      withNewNodeSecret(before, { node, now, from: now, others: 'dropped' }),
+    );
+    return { secretsLine: secretsLine(secret.nodeSecrets, node) };
+  } catch (error) {
+    return { secretsKept: error instanceof Error ? error.message : String(error) };
+  }
+}
+
+export function removeNode(
+  node: string,
+  options: ServiceOptions & { readonly force: boolean },
+  output: Output,
+): Promise<number> {
+  const { service, force, json } = options;
+  return withDbwriters(options, async (writer, signingSecret) => {
+    // Recount first, because the stored load counter can drift in either direction.
+    if (!force) await writer.recountNodes({ service, node });
+    const { nodes } = await writer.listNodes({ service });
+    const load = nodes.find((one) => one.node === node)?.load ?? 0;
+    if (load > 0 && !force) {
+      // The node is not removed. Recount so that users who have left do not use up its capacity.
+      await writer.recountNodes({ service });
+      output.error(`${node} has data of ${load} users: drain and purge it first, or use --force`);
+      return EXIT_FAILURE;
+    }
+    const code = printOutcome(await writer.removeNode({ service, node }), 'removed', { json, output, about: node });
+    // Drop any pending secret, or a box would keep probing the node. Do this for an already removed node too, in case
+    // it failed earlier.
+    if (signingSecret !== '')
+      await changeNodeSecrets(signingSecret, node, (before) => withoutPendingSecret(before, node));
+    return code;
+  });
+}

@@ -1,0 +1,118 @@
+/** `picl-idp purge`: deletes users' data from their former nodes, using the same DELETE request as a client. */
+
+import { signingSecretOf } from '../../domain/assignments/node-secrets.ts';
+import type { SigningSecret } from '../../domain/assignments/signing-secret.ts';
+import type { NodeWriter } from '../../storage/commands/table.ts';
+import { withDbwriters } from '../dbwriter-target.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../options.ts';
+import { requestStorageNode } from './node-request.ts';
+import type { ServiceOptions } from './outcomes.ts';
+import { readSigningSecret } from './signing-secret-store.ts';
+
+interface PurgeOptions extends ServiceOptions {
+  readonly olderThan: number;
+  readonly force: boolean;
+  readonly dryRun: boolean;
+}
+
+const DAY_MS = 86_400_000;
+const PAGE_SIZE = 20;
+const REQUEST_TIMEOUT_MS = 60_000;
+/** A node is skipped after this many consecutive failures, because it is down or has the wrong secret. */
+const FAILURES_MAX = 5;
+
+type AbandonedData = Extract<Awaited<ReturnType<NodeWriter['listLeftData']>>, { outcome: 'listed' }>['data'][number];
+type PurgeOutcome = 'deleted' | 'forgotten' | 'left' | 'failed';
+
+/** @returns the exit code, which is 1 if any deletion failed. */
+export async function purge(options: PurgeOptions, output: Output): Promise<number> {
+  const { service, olderThan, dryRun, json } = options;
+  const leftBefore = Date.now() - olderThan * DAY_MS;
+  const counts: Record<PurgeOutcome, number> = { deleted: 0, forgotten: 0, left: 0, failed: 0 };
+  const failures = new Map<string, number>();
+  const progress = progressLine(options);
+  await withDbwriters(options, async (writer, signingSecret) => {
+    const secret = await readSigningSecret(signingSecret);
+    for await (const left of listAbandonedData(writer, { service, leftBefore })) {
+      const outcome = dryRun ? 'left' : await purgeOne(left, { secret, failures, options, output });
+      counts[outcome] += 1;
+      if (outcome === 'deleted' || outcome === 'forgotten') {
+        const { uid, cursor } = left;
+        await writer.forgetData({ service, uid, cursor });
+      }
+      progress.print(`${counts.deleted} deleted, ${counts.failed} failed`);
+    }
+    // Recounting frees capacity that a dbwriter reserved before it crashed.
+    if (!dryRun) await writer.recountNodes({ service });
+  });
+  progress.end();
+  output.log(json ? JSON.stringify(counts) : countsText(counts, dryRun));
+  return counts.failed > 0 ? EXIT_FAILURE : EXIT_OK;
+}
+
+function countsText(
+  { deleted, forgotten, left, failed }: Readonly<Record<PurgeOutcome, number>>,
+  dryRun: boolean,
+): string {
+  if (dryRun) return `data of ${left} users would be deleted`;
+  const others = `${forgotten} dropped with their nodes, ${left} left on nodes that are down, ${failed} failed`;
+  return `data of ${deleted} users deleted, ${others}`;
+}
+
+async function* listAbandonedData(
+  writer: NodeWriter,
+  request: { readonly service: string; readonly leftBefore: number },
+): AsyncGenerator<AbandonedData> {
+  let after: string | undefined;
+  do {
+    const { data } = await writer.listLeftData({ ...request, after, rowsMax: PAGE_SIZE });
+    yield* data;
+    after = data.at(-1)?.cursor;
+  } while (after !== undefined);
+}
+
+interface PurgeContext {
+  readonly secret: SigningSecret;
+  /** Consecutive failures per node. */
+  readonly failures: Map<string, number>;
+  readonly options: PurgeOptions;
+  readonly output: Output;
+}
+
+async function purgeOne(
+  left: AbandonedData,
+  { secret, failures, options, output }: PurgeContext,
+): Promise<PurgeOutcome> {
+  const { node, isNodeDown } = left;
+  if (node === undefined) return 'forgotten';
+  if (isNodeDown) return options.force ? 'forgotten' : 'left';
+  const before = failures.get(node) ?? 0;
+  if (before >= FAILURES_MAX) return 'failed';
+  try {
+    await deleteData({ ...left, node }, secret, options.service);
+    failures.delete(node);
+    return 'deleted';
+  } catch (error) {
+    failures.set(node, before + 1);
+    output.error(
+      `${node}: failed to delete the data of ${left.uid}: ${error instanceof Error ? error.message : String(error)}`,
+    );
+    if (before + 1 === FAILURES_MAX) output.error(`${node}: failed ${FAILURES_MAX} times in a row, and is skipped`);
+    return 'failed';
+  }
+}
+
+/** Deletes all of a user's data on the node. @throws Error unless the node confirms that the data is gone. */
+async function deleteData(
+  left: AbandonedData & { readonly node: string },
+  { metricsKey, nodeSecrets }: SigningSecret,
+  service: string,
+): Promise<void> {
+  const secret = signingSecretOf(nodeSecrets, left.node, Date.now() / 1000);
+  if (secret === undefined) throw new Error('the node has no secret');
+  const user = { ...left, generation: BigInt(left.generation), keysChangedAt: BigInt(left.keysChangedAt) };
+  const request = { method: 'DELETE', path: '', service, user, secret, metricsKey, msMax: REQUEST_TIMEOUT_MS } as const;
+  const { status, isStorage } = await requestStorageNode(request);
+  if (status !== 200 && status !== 404) throw new Error(`the node responded with ${status}`);
+  if (!isStorage) throw new Error(`the ${status} response did not come from a storage server`);
+}

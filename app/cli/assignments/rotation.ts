@@ -1,0 +1,65 @@
+/** Activates a storage node's new secret once the node accepts it, whether or not it still accepts the old one. */
+
+import { pendingSecrets, withAcceptedSecret } from '../../domain/assignments/signing-secret.ts';
+import { type NodeRequest, requestStorageNode } from './node-request.ts';
+import { changeNodeSecrets, readSigningSecret } from './signing-secret-store.ts';
+
+const PROBE_TIMEOUT_MS = 10_000;
+/** A nonexistent user, so that the probe cannot touch real data. */
+const PROBE_USER = { uid: 0, email: 'nobody@picl-idp', generation: 0n, keysChangedAt: 0n, clientState: '' };
+
+/** The reason why a node's new secret cannot be activated yet. */
+interface ProbeFailure {
+  readonly text: string;
+  /** True if the node rejected the secret. False if the probe was inconclusive. */
+  readonly isRefusal: boolean;
+}
+
+/**
+ * Probes the node with its pending secret, and activates the secret if the node accepts it.
+ * @param reference the token servers' signing secret.
+ * @returns the probe failure, or undefined if the newest secret is active.
+ */
+export async function tryActivateSecret(
+  reference: string,
+  { node, service }: { readonly node: string; readonly service: string },
+): Promise<ProbeFailure | undefined> {
+  const signing = await readSigningSecret(reference);
+  const secret = pendingSecrets(signing).get(node);
+  if (secret === undefined) return undefined;
+  const { metricsKey } = signing;
+  const failure = await probeNode({ service, secret, metricsKey, user: { ...PROBE_USER, node } });
+  if (failure === undefined) await signWithNewSecret(reference, { node, secret });
+  return failure;
+}
+
+/** Activates a node's new secret, so that token servers sign with it. */
+export async function signWithNewSecret(
+  reference: string,
+  { node, secret }: { readonly node: string; readonly secret: string },
+): Promise<void> {
+  await changeNodeSecrets(reference, node, (before) =>
+    withAcceptedSecret(before, { node, taken: secret, now: Date.now() }),
+  );
+}
+
+async function probeNode(
+  request: Pick<NodeRequest, 'service' | 'secret' | 'metricsKey' | 'user'>,
+): Promise<ProbeFailure | undefined> {
+  const unknown = (text: string): ProbeFailure => ({ text, isRefusal: false });
+  try {
+    const { status, isStorage } = await requestStorageNode({
+      ...request,
+      method: 'GET',
+      path: '/info/collections',
+      msMax: PROBE_TIMEOUT_MS,
+    });
+    if (status === 401) return { text: 'it does not accept the new secret yet (401)', isRefusal: true };
+    if (status !== 200) return unknown(`it responded with ${status}`);
+    return isStorage ? undefined : unknown('the response did not come from a storage server');
+  } catch (error) {
+    // If the host name has several addresses, the error has a code but no message.
+    const { message, code } = error as NodeJS.ErrnoException;
+    return unknown(`it does not respond: ${message || code}`);
+  }
+}

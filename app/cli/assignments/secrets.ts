@@ -1,0 +1,130 @@
+/** Implements `picl-idp secrets show` and `rotate`. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { datedSecrets, secretsLine } from '../../domain/assignments/node-secrets.ts';
+import { pendingSecrets, withNewNodeSecret } from '../../domain/assignments/signing-secret.ts';
+import { withDbwriters } from '../dbwriter-target.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../options.ts';
+import { printOutcome, type ServiceOptions } from './outcomes.ts';
+import { tryActivateSecret } from './rotation.ts';
+import { changeNodeSecrets, readSigningSecret } from './signing-secret-store.ts';
+
+const HOUR_MS = 3_600_000;
+const POLL_INTERVAL_MS = 2000;
+/** Longer than the hour after which a box activates the new secret of an unreachable node. */
+const WAIT_TIMEOUT_MS = 1.1 * HOUR_MS;
+/** How long token servers may cache secrets. */
+const SECRET_CACHE_SECONDS = 30;
+/** The default activation delay when neither a box nor this command polls the node. */
+const DEFAULT_DELAY_HOURS = 1;
+const INSTRUCTIONS = 'put this line in its secrets file, or the part after the last colon in SYNC_MASTER_SECRET:';
+
+interface RotateOptions extends ServiceOptions {
+  /**
+   * Activation delay in hours. If unset, the secret is activated when the node accepts it, or after an hour if nothing
+   * polls the node.
+   */
+  readonly in?: number;
+}
+
+/** Creates a new secret for a storage node. It is activated when the node accepts it, or after the `--in` delay. */
+export function rotateSecret(node: string, options: RotateOptions, output: Output): Promise<number> {
+  const { service, json } = options;
+  // A box polls its nodes itself. With remote dbwriters this command polls, but only on a terminal.
+  const isPolled = options.dbwriter === undefined || progressLine(options).isSeen;
+  const hours = options.in ?? (isPolled ? undefined : DEFAULT_DELAY_HOURS);
+  return withDbwriters(options, async (writer, reference) => {
+    const { nodes } = await writer.listNodes({ service });
+    if (!nodes.some((one) => one.node === node))
+      return printOutcome({ outcome: 'unknown-node' }, 'rotated', { json, output, about: node });
+    const now = Date.now();
+    const from = hours === undefined ? undefined : now + hours * HOUR_MS;
+    const changed = await changeNodeSecrets(reference, node, (before) =>
+      withNewNodeSecret(before, { node, now, from, others: 'kept' }),
+    );
+    const isWaiting = pendingSecrets(changed).has(node);
+    // The node may already have the secret from an earlier run of this command.
+    const isAccepted = isWaiting && (await tryActivateSecret(reference, { node, service })) === undefined;
+    const rotation = { node, reference, ...(await signingOf(reference, node)) };
+    if (isWaiting && !isAccepted) return waitForNode(rotation, options, output);
+    const { signsFrom, line } = rotation;
+    if (json) output.log(JSON.stringify({ node, signsFrom, secretsLine: line }));
+    else if (isAccepted) output.log(acceptedMessage(node));
+    else printTime(rotation, output);
+    return EXIT_OK;
+  });
+}
+
+function printTime({ node, signsFrom, line }: Rotation, output: Output): void {
+  const isLater = Date.parse(signsFrom) > Date.now();
+  const when = isLater ? `from ${signsFrom} on: configure the node before then` : 'from now on: restart it now';
+  output.log(`tokens for ${node} are signed with its new secret ${when}; ${INSTRUCTIONS}`);
+  output.log(line);
+}
+
+interface Rotation {
+  readonly node: string;
+  /** Reference to the token servers' signing secret. */
+  readonly reference: string;
+  /** The activation time of the node's newest secret. */
+  readonly signsFrom: string;
+  readonly line: string;
+}
+
+async function signingOf(reference: string, node: string): Promise<Pick<Rotation, 'signsFrom' | 'line'>> {
+  const { nodeSecrets } = await readSigningSecret(reference);
+  const since = datedSecrets(nodeSecrets, node).at(-1)?.since ?? 0;
+  return { signsFrom: new Date(since * 1000).toISOString(), line: secretsLine(nodeSecrets, node) };
+}
+
+/** Prints instructions for configuring the node. On a terminal, also waits until the node accepts the secret. */
+async function waitForNode(
+  { node, reference, line }: Rotation,
+  options: RotateOptions,
+  output: Output,
+): Promise<number> {
+  // The activation time is not known yet, because it depends on the node.
+  if (options.json) {
+    output.log(JSON.stringify({ node, signsFrom: null, secretsLine: line }));
+    return EXIT_OK;
+  }
+  output.log(`give ${node} its new secret and restart it now; ${INSTRUCTIONS}`);
+  output.log(line);
+  output.log(
+    'tokens are signed with the new secret as soon as the node accepts it; if this host cannot reach the node, run this command again with --in 0 after the restart',
+  );
+  const progress = progressLine(options);
+  if (!progress.isSeen) return EXIT_OK;
+  for (const deadline = Date.now() + WAIT_TIMEOUT_MS; Date.now() < deadline; await sleep(POLL_INTERVAL_MS)) {
+    const failure = await tryActivateSecret(reference, { node, service: options.service });
+    progress.print(`waiting for the node: ${failure?.text ?? 'it accepts the new secret'}`);
+    if (failure !== undefined) continue;
+    progress.end();
+    output.log(acceptedMessage(node));
+    return EXIT_OK;
+  }
+  progress.end();
+  output.error(
+    `${node} does not accept its new secret yet: tokens are signed with the old one. Run this command again`,
+  );
+  return EXIT_FAILURE;
+}
+
+function acceptedMessage(node: string): string {
+  return `token servers sign with the new secret of ${node} within ${SECRET_CACHE_SECONDS} s`;
+}
+
+/** Prints the secrets that must be configured on a node. */
+export function showSecrets(node: string, options: ServiceOptions, output: Output): Promise<number> {
+  return withDbwriters(options, async (_writer, signingSecret) => {
+    const secret = await readSigningSecret(signingSecret);
+    const { json } = options;
+    if (datedSecrets(secret.nodeSecrets, node).length === 0)
+      return printOutcome({ outcome: 'unknown-node' }, 'known', { json, output, about: node });
+    const line = secretsLine(secret.nodeSecrets, node);
+    output.log(json ? JSON.stringify({ node, secretsLine: line }) : line);
+    if (pendingSecrets(secret).has(node))
+      output.error('the last secret is pending: tokens are signed with it once the node accepts it');
+    return EXIT_OK;
+  });
+}

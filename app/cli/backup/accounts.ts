@@ -1,0 +1,93 @@
+/** Checks the accounts database during backup and restore, and revokes the credentials in a restored copy. */
+
+import { DatabaseSync } from 'node:sqlite';
+import { SealBroken, type SealingKeyring } from '../../domain/accounts/sealing.ts';
+import { openSecrets } from '../../services/dbwriter/commands/account-secrets.ts';
+import type { SealedAccountRecord } from '../../storage/records.ts';
+import { openSqlite } from '../../storage/sql/dialect/sqlite.ts';
+import { MigrationRefused, migrateToLatest, pendingMigrations } from '../../storage/sql/migrate.ts';
+import { hasTables, isSound } from './databases.ts';
+
+export const ACCOUNT_TABLES = ['kysely_migration', 'accounts', 'users'];
+
+/** Whether the database is intact, has a supported schema, and is the source of the backed-up `copy`. */
+export async function isSameStore(file: string, copy: string): Promise<boolean> {
+  if (!isSound(file) || !hasTables(file, ['kysely_migration']) || readCreationTime(file) !== readCreationTime(copy))
+    return false;
+  return hasKnownSchema(file);
+}
+
+/** Whether this release can migrate the accounts to its own schema. */
+export async function hasKnownSchema(file: string): Promise<boolean> {
+  const { database, close } = openSqlite({ file, readOnly: true });
+  try {
+    await pendingMigrations(database);
+    return true;
+  } catch (error) {
+    if (error instanceof MigrationRefused) return false;
+    throw error;
+  } finally {
+    await close();
+  }
+}
+
+/**
+ * Decrypts every account.
+ * @returns the account count, and the uids that the keyring cannot decrypt. Those users cannot sign in.
+ */
+export function decryptAccounts(
+  file: string,
+  keyring: SealingKeyring,
+): { readonly count: number; readonly unopened: ReadonlySet<string> } {
+  using database = new DatabaseSync(file, { readOnly: true });
+  const accounts = database.prepare('SELECT uid, generation, sealedSecrets FROM accounts WHERE deadAt IS NULL');
+  const unopened = new Set<string>();
+  let count = 0;
+  for (const row of accounts.iterate()) {
+    // These three fields are all that decryption reads.
+    const account = row as unknown as SealedAccountRecord;
+    count += 1;
+    try {
+      openSecrets(account, keyring);
+    } catch (error) {
+      if (!(error instanceof SealBroken)) throw error;
+      unopened.add(account.uid);
+    }
+  }
+  return { count, unopened };
+}
+
+/** Returns the time of the first migration, which distinguishes a recreated database from the original. */
+function readCreationTime(file: string): string {
+  using database = new DatabaseSync(file, { readOnly: true });
+  return String(database.prepare('SELECT min(timestamp) AS time FROM kysely_migration').get()?.['time']);
+}
+
+/**
+ * Revokes every session, token and code, because any of them may have been revoked after the backup. Passwords are
+ * unchanged. So are account generations, which are an input to the encryption of account secrets.
+ * @param now ms since the epoch
+ * @throws MigrationRefused if a newer release wrote the database
+ */
+export async function revokeAllCredentials(file: string, now: number): Promise<void> {
+  const { database, close } = openSqlite({ file, readOnly: false });
+  try {
+    await migrateToLatest(database);
+    await database.transaction().execute(async (transaction) => {
+      for (const table of ['sessions', 'oneTimeTokens'] as const)
+        await transaction.updateTable(table).set({ deadAt: now }).where('deadAt', 'is', null).execute();
+      // Queued emails contain codes.
+      for (const table of ['devices', 'deviceCommands', 'mails'] as const)
+        await transaction.deleteFrom(table).execute();
+    });
+  } finally {
+    await close();
+  }
+}
+
+/** Returns the uids of all Sync users whose data is still needed. */
+export function usersWithData(file: string): readonly number[] {
+  using database = new DatabaseSync(file, { readOnly: true });
+  const users = database.prepare('SELECT uid FROM users WHERE nodeid <> 0').all();
+  return users.map(({ uid }) => Number(uid));
+}

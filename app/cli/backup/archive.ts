@@ -1,0 +1,155 @@
+/** Packs and unpacks a backup's `tar.gz`. Each entry's type, name and size are validated before it is extracted. */
+
+import { createHash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { open, readFile, stat } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { pipeline, Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { constants, createGunzip, createGzip } from 'node:zlib';
+import { checkFreeSpace } from './disk.ts';
+import { DATABASES, realPathOf } from './layout.ts';
+import {
+  type BackupManifest,
+  BackupRefused,
+  bytesMaxOf,
+  checkManifest,
+  FILES_MAX,
+  MANIFEST_FILE,
+  NOT_A_BACKUP,
+  parseManifest,
+  quoted,
+} from './manifest.ts';
+import { makeFolder, type Owner } from './ownership.ts';
+import { readTar, TAR_END, type TarFile, tarHeader, tarPadding } from './tar.ts';
+
+const CHUNK_BYTES = 262_144;
+/** A backup is mostly text-encoded ciphertext. Huffman coding saves a quarter, and higher levels save no more. */
+const COMPRESSION = { level: 1, strategy: constants.Z_HUFFMAN_ONLY, chunkSize: CHUNK_BYTES };
+/** Stops decompression bombs. Huffman coding alone reaches 8:1 at most; the rest is for backups that were compressed again. */
+const EXPANSION_MAX = 20;
+/** Small databases are mostly zeros, so the ratio applies only beyond this size. */
+const EXPANSION_FREE_BYTES = 33_554_432;
+const SQLITE_MAGIC = Buffer.from('SQLite format 3\0');
+/** `tar` on macOS adds these files for extended attributes. */
+const APPLE_DOUBLE = /(^|\/)\._[^/]*$/;
+const APPLE_DOUBLE_BYTES_MAX = 65_536;
+
+/**
+ * Streams an archive of the named files, in the given order.
+ * @param onBytes called with the number of bytes read since the previous call
+ */
+export function packFiles(
+  folder: string,
+  { names, onBytes }: { readonly names: readonly string[]; readonly onBytes: (bytes: number) => void },
+): AsyncIterable<Buffer> {
+  async function* tar(): AsyncGenerator<Buffer> {
+    for (const name of names) {
+      const { size, mtimeMs } = await stat(join(folder, name));
+      checkEntry({ name, size });
+      yield tarHeader(name, size, mtimeMs);
+      yield* counted(createReadStream(join(folder, name), { highWaterMark: CHUNK_BYTES }), onBytes);
+      yield tarPadding(size);
+    }
+    yield TAR_END;
+  }
+  // An error destroys the returned stream, so the consumer sees it.
+  return pipeline(Readable.from(tar()), createGzip(COMPRESSION), () => undefined);
+}
+
+interface UnpackOptions {
+  readonly source: Readable;
+  /** The owner of any folders that are created. */
+  readonly owner: Owner | undefined;
+  /** Called with the number of archive bytes read since the previous call. */
+  readonly onBytes: (bytes: number) => void;
+}
+
+/** Unpacks a backup, and checks its files against its manifest. @throws BackupRefused */
+export async function unpackInto(folder: string, { source, owner, onBytes }: UnpackOptions): Promise<BackupManifest> {
+  const hashes = new Map<string, string>();
+  let contents: BackupManifest | undefined;
+  try {
+    for await (const file of withoutAppleDoubles(readTar(decompressed(source, onBytes)))) {
+      const { name } = file;
+      checkEntry(file);
+      checkIsExpected(name, { seen: hashes, contents });
+      const path = realPathOf(join(folder, name));
+      makeFolder(dirname(path), owner);
+      hashes.set(name, await writeEntry(file, path));
+      if (name === MANIFEST_FILE) contents = parseManifest(await readFile(path, 'utf8'));
+    }
+  } catch (cause) {
+    const isZlibError = String((cause as NodeJS.ErrnoException).code).startsWith('Z_');
+    throw isZlibError ? new BackupRefused(NOT_A_BACKUP, { cause }) : cause;
+  } finally {
+    source.destroy();
+  }
+  if (contents === undefined) throw new BackupRefused('it is not a picl-idp backup');
+  checkManifest(contents, hashes);
+  return contents;
+}
+
+async function* withoutAppleDoubles(files: AsyncIterable<TarFile>): AsyncGenerator<TarFile> {
+  for await (const file of files) {
+    if (APPLE_DOUBLE.test(file.name) && file.size <= APPLE_DOUBLE_BYTES_MAX) await buffer(file.content);
+    else yield file;
+  }
+}
+
+/** @param contents the manifest, if it has been read. It comes first, except in backups of release 3c2abfa. */
+function checkIsExpected(
+  name: string,
+  { seen, contents }: { readonly seen: ReadonlyMap<string, string>; readonly contents: BackupManifest | undefined },
+): void {
+  if (seen.has(name)) throw new BackupRefused(`it has ${name} twice`);
+  if (seen.size === FILES_MAX) throw new BackupRefused(`it has more than ${FILES_MAX} files`);
+  if (contents !== undefined && contents.files[name] === undefined)
+    throw new BackupRefused(`it contains ${name}, which is not in its manifest`);
+}
+
+function checkEntry({ name, size }: Pick<TarFile, 'name' | 'size'>): void {
+  const bytesMax = bytesMaxOf(name);
+  if (bytesMax === undefined) throw new BackupRefused(`it is not a picl-idp backup: it has a file ${quoted(name)}`);
+  if (size > bytesMax) throw new BackupRefused(`${name} in it has ${size} bytes, allowed: ${bytesMax}`);
+}
+
+/** @returns the SHA-256 of the file, in hex */
+async function writeEntry({ name, size, content }: TarFile, path: string): Promise<string> {
+  const isDatabase = DATABASES.includes(name);
+  if (isDatabase) await checkFreeSpace(dirname(path), size);
+  const hash = createHash('sha256');
+  const file = await open(path, 'wx', 0o600);
+  try {
+    let written = 0;
+    for await (const chunk of content) {
+      const magic = SQLITE_MAGIC.subarray(written, written + chunk.length);
+      if (isDatabase && !magic.equals(chunk.subarray(0, magic.length)))
+        throw new BackupRefused(`${name} in it is not a SQLite database`);
+      hash.update(chunk);
+      await file.writeFile(chunk);
+      written += chunk.length;
+    }
+  } finally {
+    await file.close();
+  }
+  return hash.digest('hex');
+}
+
+function decompressed(source: Readable, onBytes: (bytes: number) => void): AsyncIterable<Buffer> {
+  const gunzip = pipeline(source, createGunzip({ chunkSize: CHUNK_BYTES }), () => undefined);
+  source.on('data', (chunk: Buffer) => onBytes(chunk.length));
+  let unpacked = 0;
+  return counted(gunzip, (bytes) => {
+    unpacked += bytes;
+    if (unpacked > EXPANSION_FREE_BYTES + EXPANSION_MAX * gunzip.bytesWritten)
+      throw new BackupRefused(`it is not a picl-idp backup: it expands to more than ${EXPANSION_MAX} times its size`);
+  });
+}
+
+async function* counted(chunks: AsyncIterable<Buffer>, onBytes: (bytes: number) => void): AsyncGenerator<Buffer> {
+  for await (const chunk of chunks) {
+    onBytes(chunk.length);
+    yield chunk;
+  }
+}

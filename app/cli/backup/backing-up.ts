@@ -1,0 +1,153 @@
+/** Creates a backup: copies the data, checks that the copy can be restored, and writes the archive. */
+
+import { existsSync, type Stats, statSync } from 'node:fs';
+import { mkdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { dirname, join, resolve } from 'node:path';
+import { lockForWriting } from '../../storage/sql/dialect/sqlite.ts';
+import { type Output, progressLine } from '../options.ts';
+import { packFiles } from './archive.ts';
+import { checkRestorable, flawOf, notesOn, type Summary } from './checking.ts';
+import { type CopiedFiles, copyData } from './copying.ts';
+import { checkFreeSpace, explainFullDisk, sizeText } from './disk.ts';
+import { newBackupId, recordBackup, withWorkFolder } from './files.ts';
+import { ACCOUNTS_FILE, DATABASES, isLink, RECORDS_FILE, realPathOf, refuseBrokenLink } from './layout.ts';
+import { BACKUPS_FILE, BackupRefused, MANIFEST_FILE, PLAIN_FOLDERS, quoted, writeManifest } from './manifest.ts';
+import { createProgressReporter } from './progress.ts';
+import { flushToDisk, isInterrupted } from './replacing.ts';
+import { PIPE, refuseTerminalOutput, writeToStandardOutput } from './streams.ts';
+
+interface BackupOptions {
+  readonly data: string;
+  readonly json: boolean;
+}
+
+export async function backUp(file: string, { data, json }: BackupOptions, output: Output): Promise<void> {
+  process.umask(0o077);
+  const folder = resolve(data);
+  const isPipe = file === PIPE;
+  // When writing to stdout, this path only determines the work folder.
+  const target = isPipe ? join(tmpdir(), 'picl-idp-backup') : resolve(file);
+  if (isPipe) refuseTerminalOutput();
+  checkSourceFolder(folder);
+  if (!isPipe) checkTarget(target);
+  const progress = progressLine({ json });
+  const all = [...databaseStats(folder), ...databaseStats(folder, '-wal')].reduce((sum, { size }) => sum + size, 0);
+  const { madeAt, leftOut, summary, bytes } = await withWorkFolder(target, async (work) => {
+    await checkFreeSpace(dirname(target), all);
+    const copy = join(work, 'copy');
+    const copied = await copyAll(folder, { copy, progress });
+    const archive = packFiles(copy, {
+      names: copied.names,
+      onBytes: createProgressReporter(progress, { what: 'compressed', all }),
+    });
+    return {
+      ...copied,
+      bytes: await (isPipe ? writeToStandardOutput(archive) : writeTarget(archive, { work, target })),
+    };
+  })
+    .catch((error: unknown) => {
+      if (!(error instanceof BackupRefused)) throw explainFullDisk(error, dirname(target));
+      throw new Error(`no backup was made of ${folder}, because it could not be restored`, { cause: error });
+    })
+    .finally(() => progress.end());
+  const name = isPipe ? 'standard output' : target;
+  const flaw = flawOf(summary);
+  if (flaw !== undefined) throw new Error(`the backup was written to ${name}, but is incomplete`, { cause: flaw });
+  const time = new Date(madeAt).toISOString();
+  const print = (line: string) => (isPipe ? output.error(line) : output.log(line));
+  if (json) {
+    print(JSON.stringify({ file: isPipe ? PIPE : target, bytes, data: folder, madeAt: time, leftOut, ...summary }));
+    return;
+  }
+  print(`${name}: ${sizeText(bytes)}, with all data that ${folder} had at ${time}`);
+  for (const note of notesOn(summary)) print(note);
+  if (leftOut.length > 0)
+    print(
+      `Left out: ${leftOut.map(quoted).join(', ')}. A backup has the databases, and from secrets and https the files up to 256 KiB whose names have only letters, digits, ".", "-" and "_", and do not begin with ".".`,
+    );
+}
+
+interface Copied extends CopiedFiles {
+  /** The time of the snapshot, in ms since the epoch. */
+  readonly madeAt: number;
+  readonly summary: Summary;
+}
+
+async function copyAll(
+  folder: string,
+  { copy, progress }: { readonly copy: string; readonly progress: ReturnType<typeof progressLine> },
+): Promise<Copied> {
+  await mkdir(copy);
+  const id = newBackupId();
+  const madeAt = Date.now();
+  const inodes = () => databaseStats(folder).map(({ ino }) => ino);
+  const before = inodes();
+  const copied = await copyData(folder, copy, createProgressReporter(progress, { what: 'copied', all: 1 }));
+  progress.print('checking');
+  const summary = await checkRestorable(copy);
+  if (isInterrupted(folder) || inodes().join() !== before.join())
+    throw new Error(`the databases in ${folder} were replaced during the backup: run it again`);
+  // Record the id only after copying, so a folder that lists a backup is always at least as new as that backup.
+  await recordBackup(folder, id);
+  await writeFile(join(copy, BACKUPS_FILE), await readFile(join(folder, BACKUPS_FILE)));
+  const names = [BACKUPS_FILE, ...copied.names];
+  await writeManifest(copy, { id, madeAt, names });
+  return { madeAt, summary, leftOut: copied.leftOut, names: [MANIFEST_FILE, ...names] };
+}
+
+/** Writes the archive, and renames it to the target once it is complete and durable. @returns its size in bytes */
+async function writeTarget(
+  archive: AsyncIterable<Buffer>,
+  { work, target }: { readonly work: string; readonly target: string },
+): Promise<number> {
+  const partial = join(work, 'archive');
+  await writeFile(partial, archive, { flag: 'wx', mode: 0o600 });
+  flushToDisk(partial);
+  checkTarget(target);
+  await rename(partial, target);
+  flushToDisk(dirname(target));
+  return (await stat(target)).size;
+}
+
+function checkTarget(target: string): void {
+  if (existsSync(target) || isLink(target)) throw new Error(`${target} exists and will not be overwritten`);
+  if (!existsSync(dirname(target))) throw new Error(`the destination folder ${dirname(target)} does not exist`);
+}
+
+/** @throws Error unless the folder holds the complete data of a box that uses SQLite */
+function checkSourceFolder(folder: string): void {
+  if (isInterrupted(folder)) throw new Error(`a restore into ${folder} was interrupted: start the box to complete it`);
+  for (const name of [...DATABASES, ...PLAIN_FOLDERS]) refuseBrokenLink(join(folder, name));
+  // The box writes the `.expected` marker once it has a storage service.
+  const hadRecords = ['-wal', '.expected'].some((suffix) => existsSync(join(folder, RECORDS_FILE + suffix)));
+  if (hadRecords && !existsSync(join(folder, RECORDS_FILE)))
+    throw new Error(
+      `${join(folder, RECORDS_FILE)} is missing, so a backup would have no Sync data: put it back first, or delete ${RECORDS_FILE}* if it is no longer needed`,
+    );
+  const hasAccounts = existsSync(join(folder, ACCOUNTS_FILE));
+  const hasCassandra = existsSync(join(folder, 'ring'));
+  // A box that has been run with both stores may have a stale SQLite database.
+  const usesCassandra = hasCassandra && (!hasAccounts || (isLocked(folder, 'box') && !isLocked(folder, ACCOUNTS_FILE)));
+  if (hasAccounts && !usesCassandra) return;
+  if (usesCassandra)
+    throw new Error(`the box on ${folder} has its accounts in Cassandra, and only those in SQLite can be backed up`);
+  if (existsSync(join(folder, 'secrets')))
+    throw new Error(`${join(folder, ACCOUNTS_FILE)} is missing: put it back first`);
+  throw new Error(`no box has run on ${folder}: specify the data folder with --data`);
+}
+
+function isLocked(folder: string, name: string): boolean {
+  try {
+    lockForWriting(join(folder, name))();
+    return false;
+  } catch {
+    return true;
+  }
+}
+
+function databaseStats(folder: string, suffix = ''): readonly Stats[] {
+  return DATABASES.flatMap(
+    (name) => statSync(realPathOf(join(folder, name)) + suffix, { throwIfNoEntry: false }) ?? [],
+  );
+}

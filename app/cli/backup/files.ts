@@ -1,0 +1,104 @@
+/** Temporary work folders for backups, and the list of backup ids in a data folder. */
+
+import { randomBytes } from 'node:crypto';
+import { existsSync, mkdirSync, rmSync } from 'node:fs';
+import { appendFile, lstat, readdir, readFile, rm } from 'node:fs/promises';
+import { constants } from 'node:os';
+import { basename, dirname, join } from 'node:path';
+import { lockForWriting } from '../../storage/sql/dialect/sqlite.ts';
+import { ignoreMissing, realPathOf } from './layout.ts';
+import { BACKUPS_FILE } from './manifest.ts';
+import { giveTo, ownerOf, refuseReadOnly } from './ownership.ts';
+import { flushToDisk } from './replacing.ts';
+
+const ID_BYTES = 16;
+/** Matches the hidden folder that exists next to a backup file while the backup runs. */
+const WORK_FOLDER = /^\..+\.[0-9a-f]{8}$/;
+const WORK_LOCK = 'picl-idp-backup';
+const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
+/** Runs `step`, then calls `cleanUp`, also after an error or a termination signal. */
+export async function withCleanup<Value>(cleanUp: () => void, step: () => Promise<Value>): Promise<Value> {
+  const onSignal = (signal: (typeof SIGNALS)[number]) => {
+    try {
+      cleanUp();
+    } finally {
+      process.exit(128 + constants.signals[signal]);
+    }
+  };
+  // Not `once`: npx forwards a signal that the process group got too, and the second one must not stop the cleanup.
+  for (const signal of SIGNALS) process.on(signal, onSignal);
+  try {
+    return await step();
+  } finally {
+    cleanUp();
+    for (const signal of SIGNALS) process.off(signal, onSignal);
+  }
+}
+
+/** Runs a step with a hidden, locked folder next to `target`. The folder is removed afterwards: it holds copies of keys. */
+export async function withWorkFolder<Value>(target: string, step: (work: string) => Promise<Value>): Promise<Value> {
+  await removeLeftovers(target);
+  const work = join(dirname(target), `.${basename(target)}.${randomBytes(4).toString('hex')}`);
+  const remove = () => rmSync(work, { recursive: true, force: true, maxRetries: 3 });
+  return withCleanup(remove, async () => {
+    mkdirSync(work, { mode: 0o700 });
+    const unlock = lockWork(work);
+    return step(work).finally(unlock);
+  });
+}
+
+/**
+ * Removes the work folders of killed or crashed backups, because they hold copies of keys.
+ * @param target the backup file to create. Its leftovers are recognized by name, and those of other backups by their
+ * lock file.
+ */
+async function removeLeftovers(target: string): Promise<void> {
+  const folder = dirname(target);
+  for (const name of await readdir(folder)) {
+    if (!WORK_FOLDER.test(name)) continue;
+    const leftover = join(folder, name);
+    // The folder may be shared with other users, as /tmp is.
+    const stats = await lstat(leftover).catch(ignoreMissing);
+    if (stats?.isDirectory() !== true || stats.uid !== process.getuid?.()) continue;
+    if (!name.startsWith(`.${basename(target)}.`) && !existsSync(join(leftover, `${WORK_LOCK}.writer`))) continue;
+    try {
+      lockForWriting(join(leftover, WORK_LOCK))();
+    } catch {
+      // The folder belongs to a running backup.
+      continue;
+    }
+    await rm(leftover, { recursive: true, force: true });
+  }
+}
+
+/** Locks a work folder so that other backups do not remove it as a leftover. @returns a function that unlocks it */
+export function lockWork(folder: string): () => void {
+  return lockForWriting(join(folder, WORK_LOCK));
+}
+
+export function newBackupId(): string {
+  return randomBytes(ID_BYTES).toString('hex');
+}
+
+/** Whether a backup was made of this folder, whose data is then at least as new as the backup. */
+export async function isBackupRecorded(folder: string, id: string): Promise<boolean> {
+  // Match a substring rather than a line, because a power failure may have truncated the previous line.
+  return (await readFile(join(folder, BACKUPS_FILE), 'utf8').catch(ignoreMissing))?.includes(id) === true;
+}
+
+/** Records a backup's id in its source folder. Each entry takes 33 bytes. */
+export async function recordBackup(folder: string, id: string): Promise<void> {
+  refuseReadOnly(folder, BACKUPS_FILE);
+  const file = realPathOf(join(folder, BACKUPS_FILE));
+  const isNew = !existsSync(file);
+  // Append, so that concurrent backups do not overwrite each other's ids.
+  await appendFile(file, `${id}\n`, { mode: 0o600, flush: true }).catch((cause: unknown) => {
+    throw new Error(`the backup cannot be recorded in ${file}, which a restore needs to keep newer accounts`, {
+      cause,
+    });
+  });
+  if (!isNew) return;
+  giveTo(ownerOf(folder), file);
+  flushToDisk(dirname(file));
+}

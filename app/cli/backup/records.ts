@@ -1,0 +1,136 @@
+/**
+ * Prepares restored Firefox Sync records so that every device performs a full sync.
+ *
+ * Devices normally sync incrementally, so they would never upload again the changes that a restore has lost. The
+ * unencrypted `meta/global` record holds a sync id for the user's whole storage. When that id changes, a device resets
+ * its sync state and merges its data with the server's in both directions.
+ */
+
+import { randomBytes } from 'node:crypto';
+import type { DatabaseSync } from 'node:sqlite';
+import * as z from 'zod';
+import { inTransaction, openRecords } from '../../services/syncstorage/store/database.ts';
+
+/** Encodes to 12 base64url characters, like the ids that clients generate. */
+const SYNC_ID_BYTES = 9;
+
+interface RestoredRecords {
+  /** The records database from the backup. */
+  readonly file: string;
+  /** The folder's current records database, or undefined if it is lost or belongs to another box. */
+  readonly newerFile: string | undefined;
+  /**
+   * Whether the folder's accounts are kept. They reflect every change of the storage node's address since the backup.
+   */
+  readonly keepsAccounts: boolean;
+  /** The uids whose data is still needed. */
+  readonly users: readonly number[];
+  /** Hundredths of a second since the epoch. */
+  readonly now: number;
+}
+
+/**
+ * Merges newer state into the restored database, advances its timestamps and replaces its sync ids.
+ * @returns the number of users who get no data back because they deleted it after the backup
+ * @throws RecordsRefused if a newer release wrote the records
+ */
+export function prepareRestoredRecords({ file, newerFile, keepsAccounts, users, now }: RestoredRecords): number {
+  using database = openRecords(file);
+  if (newerFile !== undefined) database.prepare('ATTACH ? AS newer').run(newerFile);
+  const hasNewer = newerFile !== undefined;
+  database.exec('CREATE TEMP TABLE needed (uid INTEGER PRIMARY KEY); CREATE TEMP TABLE kept (uid INTEGER PRIMARY KEY)');
+  const need = database.prepare('INSERT INTO needed (uid) VALUES (?)');
+  return inTransaction(database, () => {
+    for (const uid of users) need.run(uid);
+    // Discard unfinished batch uploads.
+    database.exec('DELETE FROM main.batches; DELETE FROM main.batchRecords');
+    if (hasNewer) database.exec(FIND_KEPT);
+    const deleted = hasNewer ? Number(database.prepare(FIND_DELETED).run().changes) : 0;
+    database.exec(DROP_USERS);
+    if (hasNewer && keepsAccounts) {
+      // A former address may belong to another node by now, whose users the next start would move to this one.
+      database.exec('DELETE FROM main.addresses WHERE EXISTS (SELECT 1 FROM newer.addresses)');
+      // Keep the revocations of accounts that were deleted or reset since, because their tokens may not have expired.
+      database.exec('INSERT OR IGNORE INTO main.revokedUsers SELECT * FROM newer.revokedUsers');
+    }
+    if (hasNewer) database.exec(COPY_TIMESTAMPS);
+    advanceTimestamps(database, now);
+    renewSyncIds(database);
+    if (hasNewer) database.exec(COPY_KEPT);
+    return deleted;
+  });
+}
+
+/**
+ * Selects the users whose current data is kept because the backup has no `meta/global` for them. Without that record,
+ * the first device to sync wipes the server and uploads its own data. This includes users who signed up or changed keys
+ * after the backup.
+ */
+const FIND_KEPT = `INSERT INTO kept (uid) SELECT DISTINCT uid FROM newer.collections WHERE uid IN (SELECT uid FROM needed) AND uid NOT IN (
+  SELECT uid FROM main.collections JOIN main.records ON collection = number WHERE name = 'meta' AND id = 'global')`;
+/**
+ * Selects the users who deleted all their data after the backup: they have a newer timestamp and no collections. Their
+ * storage stays empty until their devices upload again.
+ */
+const FIND_DELETED = `INSERT INTO kept (uid) SELECT uid FROM newer.users AS later JOIN main.users AS earlier USING (uid)
+  WHERE later.modified > earlier.modified AND uid IN (SELECT uid FROM needed) AND uid IN (SELECT uid FROM main.collections)
+  AND uid NOT IN (SELECT uid FROM newer.collections)`;
+/** Selects the collections to mark as deleted. As usual, the storage service removes their records later. */
+const DROPPED = 'uid IN (SELECT uid FROM kept) OR uid NOT IN (SELECT uid FROM needed)';
+const DROP_USERS = `INSERT INTO main.deletedCollections (number) SELECT number FROM main.collections WHERE ${DROPPED};
+  DELETE FROM main.collections WHERE ${DROPPED}`;
+/**
+ * Carries over the service's addresses and each user's latest timestamp, so no timestamp is reused even if the clock is
+ * behind.
+ */
+const COPY_TIMESTAMPS = `INSERT OR REPLACE INTO main.addresses (address) SELECT address FROM newer.addresses ORDER BY newer.addresses.rowid;
+  INSERT INTO main.users (uid, modified) SELECT uid, modified FROM newer.users WHERE true
+  ON CONFLICT (uid) DO UPDATE SET modified = max(modified, excluded.modified)`;
+const COPY_KEPT = `INSERT INTO main.collections (uid, name, modified)
+    SELECT uid, name, modified FROM newer.collections WHERE uid IN (SELECT uid FROM kept);
+  INSERT INTO main.records (collection, id, modified, sortindex, expires, payload)
+    SELECT own.number, id, records.modified, sortindex, expires, payload
+    FROM newer.records AS records JOIN newer.collections AS old ON old.number = records.collection
+    JOIN main.collections AS own ON own.uid = old.uid AND own.name = old.name WHERE old.uid IN (SELECT uid FROM kept)`;
+
+/**
+ * Gives each restored collection a new timestamp, so that any sync in progress is rejected and restarts. Records
+ * outside `meta` and `crypto` keep their timestamps, because devices use them to resolve conflicts.
+ */
+function advanceTimestamps(database: DatabaseSync, now: number): void {
+  const restored = 'uid IN (SELECT uid FROM main.collections)';
+  database.prepare(`UPDATE main.users SET modified = max(?, modified + 1) WHERE ${restored}`).run(now);
+  database.exec(`UPDATE main.collections SET modified = (SELECT modified FROM main.users WHERE users.uid = collections.uid);
+    UPDATE main.records SET modified = (SELECT modified FROM main.collections WHERE number = collection)
+    WHERE collection IN (SELECT number FROM main.collections WHERE name IN ('meta', 'crypto'))`);
+}
+
+const globalSchema = z.looseObject({ syncID: z.string().min(1) });
+const syncIdsSchema = z.looseObject({ globalSyncID: z.string() });
+
+function renewSyncIds(database: DatabaseSync): void {
+  const find = database.prepare('SELECT payload FROM main.records WHERE collection = ? AND id = ?');
+  const change = database.prepare('UPDATE main.records SET payload = ? WHERE collection = ? AND id = ?');
+  const read = <Value>(collection: number, id: string, schema: z.ZodType<Value>) =>
+    schema.safeParse(parsedJson(find.get(collection, id)?.['payload'])).data;
+  for (const { number } of database.prepare("SELECT number FROM main.collections WHERE name = 'meta'").all()) {
+    const collection = Number(number);
+    const global = read(collection, 'global', globalSchema);
+    if (global === undefined) continue;
+    const syncID = randomBytes(SYNC_ID_BYTES).toString('base64url');
+    change.run(JSON.stringify({ ...global, syncID }), collection, 'global');
+    // The per-engine sync ids are valid only for the `meta/global` id that they reference. Desktop Firefox wipes an
+    // engine's records if it finds no id for that engine.
+    const others = read(collection, 'syncids', syncIdsSchema);
+    if (others?.globalSyncID === global.syncID)
+      change.run(JSON.stringify({ ...others, globalSyncID: syncID }), collection, 'syncids');
+  }
+}
+
+function parsedJson(text: unknown): unknown {
+  try {
+    return JSON.parse(String(text));
+  } catch {
+    return undefined;
+  }
+}

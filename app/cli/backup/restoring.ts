@@ -1,0 +1,223 @@
+/**
+ * Implements `picl-idp restore`: validates a backup and installs it atomically, without reviving revoked credentials.
+ */
+
+import { existsSync, statSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { openRecords, RecordsRefused } from '../../services/syncstorage/store/database.ts';
+import { hundredthsOf } from '../../services/syncstorage/times.ts';
+import { LockHeld, lockForWriting } from '../../storage/sql/dialect/sqlite.ts';
+import { type Output, progressLine } from '../options.ts';
+import { isSameStore, revokeAllCredentials, usersWithData } from './accounts.ts';
+import { unpackInto } from './archive.ts';
+import { checkDatabases } from './checking.ts';
+import { immutable, isSound, recoverDatabase } from './databases.ts';
+import { checkFreeSpace, explainFullDisk } from './disk.ts';
+import { isBackupRecorded, withCleanup } from './files.ts';
+import { chooseKeyring } from './keyrings.ts';
+import {
+  ACCOUNTS_FILE,
+  DATABASES,
+  isLink,
+  RECORDS_FILE,
+  realPathOf,
+  refuseBrokenLink,
+  writeMethodOf,
+} from './layout.ts';
+import { BACKUPS_FILE, type BackupManifest, BackupRefused, MANIFEST_FILE, PLAIN_FOLDERS } from './manifest.ts';
+import { giveTo, makeFolder, ownerOf } from './ownership.ts';
+import { createProgressReporter } from './progress.ts';
+import { prepareRestoredRecords } from './records.ts';
+import { completeRestore, discardStaging, replaceData, startStaging, unstage } from './replacing.ts';
+import { type StagedSecrets, stageSecrets } from './secrets.ts';
+import { type ArchiveSource, openSource } from './streams.ts';
+
+const LOCKS = ['box', ACCOUNTS_FILE];
+
+interface RestoreOptions {
+  readonly data: string;
+  readonly json: boolean;
+}
+
+export async function restore(file: string, { data, json }: RestoreOptions, output: Output): Promise<void> {
+  process.umask(0o077);
+  const folder = resolve(data);
+  const source = await openSource(file);
+  const progress = progressLine({ json });
+  const restored = await restoreInto(folder, { source, progress })
+    .catch((error: unknown) => {
+      if (error instanceof BackupRefused) throw new Error(`${source.name} cannot be restored`, { cause: error });
+      throw explainFullDisk(error, folder);
+    })
+    .finally(() => {
+      source.stream.destroy();
+      progress.end();
+    });
+  const { folder: _, replaced, ...fields } = restored;
+  if (json)
+    output.log(JSON.stringify({ data: folder, ...fields, replaced: replaced[0] ?? null, allReplaced: replaced }));
+  else for (const line of report(restored)) output.log(line);
+}
+
+async function restoreInto(
+  folder: string,
+  { source, progress }: { readonly source: ArchiveSource; readonly progress: ReturnType<typeof progressLine> },
+): Promise<Restored> {
+  refuseMissingVolumes(folder);
+  makeFolder(folder, ownerOf(folder));
+  const unlock = lockFolder(folder);
+  try {
+    const replacedEarlier = await completeRestore(folder);
+    const discard = () => discardStaging(folder);
+    return await withCleanup(discard, async () => {
+      const staging = startStaging(folder);
+      const onBytes = createProgressReporter(progress, { what: 'unpacked', all: source.size });
+      const contents = await unpackInto(staging, { source: source.stream, owner: ownerOf(folder), onBytes });
+      progress.print('checking');
+      await checkDatabases(staging);
+      for (const name of DATABASES) recoverDatabase(join(folder, name));
+      const prepared = await prepare(staging, { folder, contents });
+      // The handler of a signal that arrived during the synchronous steps runs here, before the commit.
+      await checkSpaceForMounted(folder, staging);
+      const replaced = [...replaceData(folder, staging), ...replacedEarlier];
+      return { folder, madeAt: new Date(contents.madeAt).toISOString(), ...prepared, replaced };
+    });
+  } finally {
+    unlock();
+  }
+}
+
+/** Fails if a symlink points into a missing folder. A symlink to a merely missing file is restored at its target. */
+function refuseMissingVolumes(folder: string): void {
+  for (const path of [folder, ...PLAIN_FOLDERS.map((name) => join(folder, name))]) refuseBrokenLink(path);
+  for (const path of DATABASES.map((name) => join(folder, name)))
+    if (isLink(path) && !existsSync(dirname(realPathOf(path)))) refuseBrokenLink(path);
+}
+
+/** Locks the folder and the accounts database. @throws Error if a box or a dbwriter is using them */
+function lockFolder(folder: string): () => void {
+  const owner = ownerOf(folder);
+  const unlocks: (() => void)[] = [];
+  const unlock = () => {
+    for (const one of unlocks) one();
+  };
+  try {
+    for (const path of LOCKS.map((name) => join(folder, name))) {
+      const isNew = !existsSync(`${path}.writer`);
+      unlocks.push(lockForWriting(path));
+      if (isNew) giveTo(owner, `${path}.writer`);
+    }
+  } catch (cause) {
+    unlock();
+    if (cause instanceof LockHeld) throw new Error(`a box is running on ${folder}: stop it first`, { cause });
+    throw new Error(`${folder} cannot be locked: run this as the service's user or with sudo`, { cause });
+  }
+  return unlock;
+}
+
+interface Prepared extends StagedSecrets {
+  /** `kept`: the folder had newer accounts. `restored`: all users must sign in again. */
+  readonly accounts: 'kept' | 'restored';
+  /** The number of users whose Sync data is not restored because they deleted it after the backup. */
+  readonly usersWithDeletedData: number;
+}
+
+/** Turns the unpacked backup into the files to install, and unstages those that the folder keeps. */
+async function prepare(
+  staging: string,
+  { folder, contents }: { readonly folder: string; readonly contents: BackupManifest },
+): Promise<Prepared> {
+  const now = Date.now();
+  const [accountsFile, recordsFile] = [join(folder, ACCOUNTS_FILE), join(folder, RECORDS_FILE)];
+  const stagedAccounts = realPathOf(join(staging, ACCOUNTS_FILE));
+  // The folder is newer than the backup, unless it has been replaced with an older copy.
+  const isNewer = await isBackupRecorded(folder, contents.id);
+  const hasNewerAccounts = isNewer && (await isSameStore(accountsFile, immutable(stagedAccounts)));
+  const keyring = await chooseKeyring({ staging, folder, hasNewerAccounts });
+  const areKept = keyring.opensNewerAccounts;
+  if (!areKept) await revokeAllCredentials(stagedAccounts, now);
+  const secrets = await stageSecrets({ staging, folder, isNewer, areKept, keepsKeyring: keyring.from === 'folder' });
+  // A box with external storage has no records in its backup. Any records in the folder then belong to the replaced
+  // accounts.
+  const hasRecords = contents.files[RECORDS_FILE] !== undefined || (!areKept && existsSync(recordsFile));
+  const usersWithDeletedData = hasRecords
+    ? prepareRestoredRecords({
+        file: realPathOf(join(staging, RECORDS_FILE)),
+        newerFile: isNewer && isReadable(recordsFile) ? recordsFile : undefined,
+        keepsAccounts: areKept,
+        users: usersWithData(areKept ? accountsFile : immutable(stagedAccounts)),
+        now: hundredthsOf(now),
+      })
+    : 0;
+  for (const name of [MANIFEST_FILE, ...(areKept ? [ACCOUNTS_FILE, BACKUPS_FILE] : [])]) unstage(staging, name);
+  const rollback = areKept ? [] : rollbackWarnings(folder, { isNewer, hasNewerAccounts });
+  const warnings = [...rollback, ...keyring.warnings, ...secrets.warnings];
+  return { accounts: areKept ? 'kept' : 'restored', ...secrets, warnings, usersWithDeletedData };
+}
+
+/** Explains why the folder's existing accounts were replaced. */
+function rollbackWarnings(
+  folder: string,
+  { isNewer, hasNewerAccounts }: Record<'isNewer' | 'hasNewerAccounts', boolean>,
+): readonly string[] {
+  if (!existsSync(join(folder, ACCOUNTS_FILE))) return [];
+  const ifKnown = hasNewerAccounts
+    ? 'no keyring can decrypt all of them'
+    : 'they were damaged, created from scratch, or changed by a newer release';
+  const reason = isNewer ? ifKnown : `this backup is not listed in ${join(folder, BACKUPS_FILE)}`;
+  return [
+    `The folder's accounts were replaced, because ${reason}. Sign-ups, password changes and deletions since the backup are undone.`,
+  ];
+}
+
+/** Checks for space in advance, because a database that is a mount point is copied aside after the commit. */
+async function checkSpaceForMounted(folder: string, staging: string): Promise<void> {
+  const replaced = DATABASES.filter((name) => existsSync(join(staging, name))).map((name) => join(folder, name));
+  const mounted = replaced.filter((file) => writeMethodOf(file) === 'overwrite');
+  await checkFreeSpace(
+    folder,
+    mounted.reduce((bytes, file) => bytes + statSync(file).size, 0),
+  );
+}
+
+/** Whether the records database is intact and has a supported schema. Migrates it as a side effect. */
+function isReadable(file: string): boolean {
+  if (!isSound(file)) return false;
+  try {
+    openRecords(file).close();
+    return true;
+  } catch (error) {
+    if (error instanceof RecordsRefused) return false;
+    throw error;
+  }
+}
+
+interface Restored extends Prepared {
+  readonly folder: string;
+  readonly madeAt: string;
+  /** The folders that hold the replaced files. */
+  readonly replaced: readonly string[];
+}
+
+function report({ folder, madeAt, replaced, ...prepared }: Restored): readonly string[] {
+  const { accounts, warnings, lostSecrets, oldNodeSecrets, usersWithDeletedData } = prepared;
+  return [
+    ...(accounts === 'kept'
+      ? [`${folder} has the Sync data of ${madeAt}. Its newer accounts, passwords and sessions were kept.`]
+      : [`${folder} has all data of ${madeAt}. All users must sign in again.`]),
+    ...(usersWithDeletedData === 0
+      ? []
+      : [
+          `Users whose Sync data was not restored because they deleted it after the backup: ${usersWithDeletedData}. Restore into a new folder to recover it.`,
+        ]),
+    ...(lostSecrets.length === 0 ? [] : [`Missing secrets were restored: ${lostSecrets.join(', ')}.`]),
+    ...(oldNodeSecrets.length === 0
+      ? []
+      : [
+          'The storage node secrets come from the backup and may have been revoked since. The box rotates the secret of its built-in storage service. For other nodes, start the box and run:',
+          ...oldNodeSecrets.map((node) => `  npx picl-idp secrets rotate ${node}`),
+        ]),
+    ...warnings,
+    ...replaced.map((path) => `The replaced files are in ${path}: delete it once the service works.`),
+  ];
+}

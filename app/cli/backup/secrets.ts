@@ -1,0 +1,146 @@
+/** Chooses which secrets a restore keeps from the data folder and which it takes from the backup. */
+
+import { existsSync } from 'node:fs';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type * as z from 'zod';
+import { createSigningSecret, signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
+import { decodeText } from '../../platform/typed-json.ts';
+import { createKeySet } from '../../services/keysigner/key-set.ts';
+import { ignoreMissing, RECORDS_FILE } from './layout.ts';
+import { isReadOnly, makeFolder, ownerOf } from './ownership.ts';
+import { OLD_NODE_SECRETS, unstage } from './replacing.ts';
+
+export const KEYRING = 'secrets/sealing-keyring.json';
+export const SIGNING_SECRET = 'secrets/token-signing.json';
+/**
+ * The keys that sign certificates and access tokens. They are regenerated rather than restored, which revokes
+ * everything that they signed.
+ */
+const SIGNING_KEYS = ['secrets/key-set.json', 'secrets/token-key-set.json'];
+
+interface SecretsOptions {
+  /** The unpacked backup. */
+  readonly staging: string;
+  readonly folder: string;
+  /** Whether the folder's own secrets are at least as new as the backup's. */
+  readonly isNewer: boolean;
+  /** Whether the folder keeps its accounts. */
+  readonly areKept: boolean;
+  readonly keepsKeyring: boolean;
+}
+
+export interface StagedSecrets {
+  /** Secrets that were missing from a folder whose accounts are kept, and are restored from the backup. */
+  readonly lostSecrets: readonly string[];
+  /** Storage nodes whose secrets come from the backup. Empty if there is only the built-in storage service. */
+  readonly oldNodeSecrets: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+/** Stages exactly the secrets and certificates that must be written to the folder. */
+export async function stageSecrets(options: SecretsOptions): Promise<StagedSecrets> {
+  const { staging, folder, areKept, keepsKeyring } = options;
+  makeFolder(join(staging, 'secrets'), ownerOf(folder));
+  for (const name of SIGNING_KEYS) await writeJson(join(staging, name), await createKeySet(Date.now()));
+  if (keepsKeyring) unstage(staging, KEYRING);
+  const signing = await stageSigningSecret(options);
+  const readOnly = await stageOtherFiles(options);
+  const lost = (await filesIn(staging, 'secrets')).filter((name) => !SIGNING_KEYS.includes(name));
+  if ((await filesIn(staging, 'https')).length > 0) lost.push('https');
+  return {
+    lostSecrets: areKept ? lost : [],
+    oldNodeSecrets: signing.oldNodeSecrets,
+    warnings: [...signing.warnings, ...readOnly.map(readOnlyWarning)],
+  };
+}
+
+async function stageSigningSecret({
+  staging,
+  folder,
+  isNewer,
+}: SecretsOptions): Promise<Omit<StagedSecrets, 'lostSecrets'>> {
+  const own = await readSecretFile(join(folder, SIGNING_SECRET), signingSecretSchema);
+  const backedUp = await readSecretFile(join(staging, SIGNING_SECRET), signingSecretSchema);
+  // The metrics key never changes: a different one was created after a loss, or belongs to another box.
+  const isOwnValid = own !== undefined && own.metricsKey === (backedUp ?? own).metricsKey;
+  // Node secrets that were rotated after the backup stay rotated.
+  if (isOwnValid && (isNewer || backedUp === undefined || isReadOnly(folder, SIGNING_SECRET))) {
+    unstage(staging, SIGNING_SECRET);
+    const mayBeOld = !isNewer && backedUp !== undefined;
+    return { oldNodeSecrets: [], warnings: mayBeOld ? [readOnlyWarning(SIGNING_SECRET)] : [] };
+  }
+  if (backedUp !== undefined) return { oldNodeSecrets: await markOldNodeSecrets(staging, backedUp), warnings: [] };
+  await writeJson(join(staging, SIGNING_SECRET), createSigningSecret());
+  const warning = `The backup has no usable ${SIGNING_SECRET}: other storage servers need new secrets.`;
+  return { oldNodeSecrets: [], warnings: [warning] };
+}
+
+/** Unstages the remaining files that the folder keeps. @returns those that it keeps only because they are read-only */
+async function stageOtherFiles({ staging, folder, areKept }: SecretsOptions): Promise<readonly string[]> {
+  const secrets = (await filesIn(staging, 'secrets')).filter((name) => name !== KEYRING && name !== SIGNING_SECRET);
+  const certificate = await filesIn(staging, 'https');
+  // A certificate and its key belong together.
+  const hasCertificate = certificate.every((name) => existsSync(join(folder, name)));
+  const readOnly: string[] = [];
+  for (const name of [...secrets, ...certificate]) {
+    const text = await readText(join(folder, name));
+    const isUsable = text !== '' && (!name.endsWith('.json') || parsed(text) !== undefined);
+    const isComplete = certificate.includes(name) ? hasCertificate : isUsable;
+    if ((areKept && isComplete) || text === (await readText(join(staging, name)))) unstage(staging, name);
+    else if (isUsable && isReadOnly(folder, name)) {
+      unstage(staging, name);
+      readOnly.push(name);
+    }
+  }
+  return readOnly;
+}
+
+function readOnlyWarning(name: string): string {
+  return `${name} is read-only, and was not replaced: whatever it signed stays valid until you replace it or that expires.`;
+}
+
+/**
+ * Flags the restored node secrets, which may have been rotated after a leak. The box rotates the secret of its built-in
+ * storage service at the next start, when it knows that service's address.
+ * @returns the node addresses, or none if there is only the built-in service
+ */
+async function markOldNodeSecrets(
+  staging: string,
+  { nodeSecrets }: z.infer<typeof signingSecretSchema>,
+): Promise<readonly string[]> {
+  await writeFile(join(staging, OLD_NODE_SECRETS), '', { mode: 0o600 });
+  const nodes = nodeSecrets.kind === 'listed' ? Object.keys(nodeSecrets.nodes) : [];
+  // A records database means that one of the nodes is the built-in storage service.
+  return nodes.length > (existsSync(join(staging, RECORDS_FILE)) ? 1 : 0) ? nodes : [];
+}
+
+async function filesIn(staging: string, folder: string): Promise<readonly string[]> {
+  const names = (await readdir(join(staging, folder)).catch(ignoreMissing)) ?? [];
+  return names.sort().map((name) => `${folder}/${name}`);
+}
+
+/**
+ * Reads a secret file without checking its permissions.
+ * @returns undefined if the file is missing or corrupt
+ * @throws on any other error, so that an unreadable file is not treated as lost
+ */
+export async function readSecretFile<Value>(file: string, schema: z.ZodType<Value>): Promise<Value | undefined> {
+  return schema.safeParse(parsed(await readText(file))).data;
+}
+
+async function readText(file: string): Promise<string> {
+  return decodeText((await readFile(file).catch(ignoreMissing)) ?? Buffer.of());
+}
+
+function writeJson(file: string, value: unknown): Promise<void> {
+  return writeFile(file, JSON.stringify(value), { mode: 0o600 });
+}
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,44 @@
+/** `picl-idp backup --verify`: unpacks a backup into a temporary folder, and checks that it can be restored. */
+
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type Output, progressLine } from '../options.ts';
+import { unpackInto } from './archive.ts';
+import { checkRestorable, flawOf, notesOn } from './checking.ts';
+import { explainFullDisk } from './disk.ts';
+import { withWorkFolder } from './files.ts';
+import { BackupRefused } from './manifest.ts';
+import { createProgressReporter } from './progress.ts';
+import { openSource, PIPE } from './streams.ts';
+
+export async function verify(file: string, { json }: { readonly json: boolean }, output: Output): Promise<void> {
+  process.umask(0o077);
+  const { name, size, stream } = await openSource(file);
+  const progress = progressLine({ json });
+  const { madeAt, ...summary } = await withWorkFolder(join(tmpdir(), 'picl-idp-verify'), async (work) => {
+    const copy = join(work, 'copy');
+    const onBytes = createProgressReporter(progress, { what: 'unpacked', all: size });
+    const contents = await unpackInto(copy, { source: stream, owner: undefined, onBytes });
+    progress.print('checking');
+    const summary = await checkRestorable(copy);
+    const flaw = flawOf(summary);
+    if (flaw !== undefined) throw flaw;
+    return { madeAt: new Date(contents.madeAt).toISOString(), ...summary };
+  })
+    .catch((error: unknown) => {
+      if (error instanceof BackupRefused) throw new Error(`${name} failed verification`, { cause: error });
+      throw explainFullDisk(error, tmpdir());
+    })
+    .finally(() => {
+      stream.destroy();
+      progress.end();
+    });
+  if (json) {
+    output.log(JSON.stringify({ file: file === PIPE ? PIPE : name, madeAt, ...summary }));
+    return;
+  }
+  output.log(
+    `${name} can be restored. Made at ${madeAt}; accounts: ${summary.accounts}; Sync users: ${summary.syncUsers}.`,
+  );
+  for (const note of notesOn(summary)) output.log(note);
+}

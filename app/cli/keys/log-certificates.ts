@@ -1,0 +1,21 @@
+/** Creates the CA and certificates for mutual TLS between log agents and log routers. */
+
+import type { LogCertificate } from '../../platform/log-certificate.ts';
+import { type CertifiedKey, createCa, createNodeCertificate } from './certificates.ts';
+
+const CA_VALIDITY_DAYS = 3650;
+
+/** Creates an environment's log CA, valid for ten years. */
+export function createLogCa(environment: string, now: number): Promise<CertifiedKey> {
+  return createCa(`picl-idp ${environment} logs`, now, CA_VALIDITY_DAYS);
+}
+
+/** Issues a router or agent certificate, valid for two years. @param domainName the name that the peer verifies. */
+export async function createLogCertificate(
+  authority: CertifiedKey,
+  domainName: string,
+  now: number,
+): Promise<LogCertificate> {
+  const leaf = await createNodeCertificate(authority, { domainNames: [domainName] }, now);
+  return { authority: authority.certificatePem, certificate: leaf.certificatePem, privateKey: leaf.privateKeyPem };
+}

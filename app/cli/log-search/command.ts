@@ -1,0 +1,83 @@
+/** The `picl-idp logs` commands that search log files on the local host. */
+
+import { join } from 'node:path';
+import { Command } from 'commander';
+import { BOX_LOGS_FOLDER } from '../../platform/log-segments.ts';
+import { addLinesOptions, countOption, type FindOptions, type LinesOptions, maxOption } from './options.ts';
+import type { LineSource } from './source.ts';
+
+export interface FilesOptions {
+  /** Data folder of a box. */
+  readonly data: string;
+  /** Log directory to search instead of the box's. */
+  readonly files?: string;
+}
+
+/** The variant of `logs` that ships in a release, without support for AWS environments. */
+export function logsCommand(): Command {
+  return buildLogsCommand({
+    find: findCommand().action((options: FindOptions & FilesOptions) => runFind(options, () => openFiles(options))),
+    tail: tailCommand().action((options: LinesOptions & FilesOptions) => runTail(options, () => openFiles(options))),
+  });
+}
+
+/** @param others subcommands to list before `find` and `tail` in the help */
+export function buildLogsCommand(
+  { find, tail }: { find: Command; tail: Command },
+  ...others: readonly Command[]
+): Command {
+  const logs = new Command('logs').description('Searches and follows the service logs.');
+  for (const command of [...others, find, tail]) logs.addCommand(command);
+  return logs;
+}
+
+export function findCommand(): Command {
+  const find = new Command('find').description('Prints matching log lines, newest last.');
+  return addFilesOptions(addLinesOptions(find, '1d').addOption(countOption()).addOption(maxOption()));
+}
+
+export function tailCommand(): Command {
+  const tail = new Command('tail').description('Prints new log lines until Ctrl-C.');
+  return addFilesOptions(addLinesOptions(tail, '1m'));
+}
+
+function addFilesOptions(command: Command): Command {
+  return command
+    .option('--data <folder>', 'data folder of a box on this host', 'data')
+    .option('--files <folder>', 'log directory, for example /var/log/picl-idp on an EC2 instance');
+}
+
+export async function openFiles({ data, files = join(data, BOX_LOGS_FOLDER) }: FilesOptions): Promise<LineSource> {
+  const { openLineFiles } = await import('./line-files.ts');
+  return openLineFiles(files);
+}
+
+export async function runFind(options: FindOptions, open: () => Promise<LineSource>): Promise<void> {
+  const { printFound } = await import('./print.ts');
+  const source = await open();
+  try {
+    await printFound(source, options, console);
+  } finally {
+    await source.close();
+  }
+}
+
+/** Follows the logs until Ctrl-C, or until stdout is closed. */
+export async function runTail(options: LinesOptions, open: () => Promise<LineSource>): Promise<void> {
+  const { printTail } = await import('./print.ts');
+  const source = await open();
+  const controller = new AbortController();
+  const end = () => controller.abort();
+  process.once('SIGINT', end).once('SIGTERM', end);
+  process.stdout.once('error', end);
+  try {
+    await printTail(source, options, { output: console, signal: controller.signal });
+  } catch (error) {
+    // Ctrl-C also terminates the SSM session that carries the logs, so errors after it are expected.
+    if (!controller.signal.aborted) throw error;
+  } finally {
+    process.off('SIGINT', end).off('SIGTERM', end);
+    process.stdout.off('error', end);
+    await source.close();
+  }
+}

@@ -1,0 +1,168 @@
+/** Searches local log files, such as a box's logs or those under `/var/log/picl-idp`. */
+
+import type { Stats } from 'node:fs';
+import { open, readdir, stat } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+import { setTimeout as wait } from 'node:timers/promises';
+import { createLineSplitter } from '../../platform/line-splitter.ts';
+import { fieldText, readJsonLine, readTextLine, timeOfSegment } from '../../platform/log-lines.ts';
+import { type Criteria, matchesCriteria } from './criteria.ts';
+import { type Line, valueAt } from './line.ts';
+import { byTime, type LineSource, type ValueCount } from './source.ts';
+
+/** Files from the S3 archive end in `.json`. */
+const LINE_FILES = /\.(log|json)$/;
+const READ_BYTES = 2 ** 20;
+const POLL_INTERVAL_MS = 500;
+
+/** @throws Error if the directory is missing or unreadable */
+export async function openLineFiles(folder: string): Promise<LineSource> {
+  await filesIn(folder);
+  return {
+    find: async (criteria, linesMax) => {
+      const newest = createNewestCollector(linesMax);
+      for (const { path } of await filesSince(folder, criteria.since)) {
+        await readFrom(path, { offset: 0, take: ifMatching(criteria, newest.add) });
+      }
+      return newest.all();
+    },
+    count: (criteria, options) => countValues(folder, criteria, options),
+    newestAt: (values) => newestIn(folder, { values, levelMin: 0, since: 0 }),
+    follow: (criteria, signal) => followFiles(folder, criteria, signal),
+    close: async () => undefined,
+  };
+}
+
+async function countValues(
+  folder: string,
+  criteria: Criteria,
+  { field, valuesMax }: { readonly field: string; readonly valuesMax: number },
+): Promise<readonly ValueCount[]> {
+  const counts = new Map<string, number>();
+  const take = ifMatching(criteria, ({ members }) => {
+    for (const value of new Set([valueAt(members, field) ?? []].flat().map(fieldText))) {
+      counts.set(value, (counts.get(value) ?? 0) + 1);
+    }
+  });
+  for (const { path } of await filesSince(folder, criteria.since)) await readFrom(path, { offset: 0, take });
+  return [...counts]
+    .map(([value, lines]) => ({ value, lines }))
+    .sort((one, other) => other.lines - one.lines || (one.value < other.value ? -1 : 1))
+    .slice(0, valuesMax);
+}
+
+async function newestIn(folder: string, criteria: Criteria): Promise<number | undefined> {
+  let newestAt: number | undefined;
+  const take = ifMatching(criteria, ({ writtenAt }) => {
+    newestAt = Math.max(newestAt ?? 0, writtenAt);
+  });
+  const files = [...(await filesSince(folder, criteria.since))];
+  for (const { path, stats } of files.sort((one, other) => other.stats.mtimeMs - one.stats.mtimeMs)) {
+    // A file cannot contain lines newer than its modification time.
+    if (newestAt !== undefined && stats.mtimeMs < newestAt) break;
+    await readFrom(path, { offset: 0, take });
+  }
+  return newestAt;
+}
+
+async function* followFiles(folder: string, criteria: Criteria, signal: AbortSignal): AsyncGenerator<readonly Line[]> {
+  const offsets = new Map<string, number>();
+  let polledAt: number | undefined;
+  while (!signal.aborted) {
+    const lines: Line[] = [];
+    for (const { path, stats } of await filesSince(folder, criteria.since)) {
+      const offset = offsets.get(path) ?? 0;
+      if (stats.size <= offset) continue;
+      const take = ifMatching(criteria, (line) => lines.push(line));
+      // Data after the offset was written since the last poll.
+      const before = offset === 0 ? undefined : polledAt;
+      offsets.set(path, await readFrom(path, { offset, before, take }));
+    }
+    polledAt = Date.now();
+    if (lines.length > 0) yield lines.sort(byTime);
+    await wait(POLL_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
+  }
+}
+
+function ifMatching(criteria: Criteria, take: (line: Line) => void): (line: Line) => void {
+  return (line) => {
+    if (matchesCriteria(line, criteria)) take(line);
+  };
+}
+
+async function filesIn(folder: string): Promise<readonly string[]> {
+  const names = await readdir(folder, { recursive: true }).catch((cause: unknown) => {
+    throw new Error(`${folder}: cannot read the log files`, { cause });
+  });
+  return names.filter((name) => LINE_FILES.test(name)).map((name) => join(folder, name));
+}
+
+/** Lists the files modified at or after `since`. */
+async function filesSince(folder: string, since: number): Promise<readonly { path: string; stats: Stats }[]> {
+  const paths = await filesIn(folder);
+  // The cleaner may delete a file concurrently.
+  const files = await Promise.all(
+    paths.map(async (path) => ({ path, stats: await stat(path).catch(() => undefined) })),
+  );
+  return files.flatMap(({ path, stats }) => (stats && stats.mtimeMs >= since ? [{ path, stats }] : []));
+}
+
+interface ReadOptions {
+  readonly offset: number;
+  /** Timestamp for lines that precede the first timestamped line. @default the segment's start time */
+  readonly before?: number | undefined;
+  readonly take: (line: Line) => void;
+}
+
+/** Reads all complete lines from the offset. @returns the offset of the next line */
+async function readFrom(path: string, { offset, before, take }: ReadOptions): Promise<number> {
+  const parse = createLineParser(path, before ?? timeOfSegment(path) ?? 0);
+  const splitter = createLineSplitter((text) => take(parse(text)));
+  const file = await open(path);
+  try {
+    const buffer = Buffer.alloc(READ_BYTES);
+    for (let position = offset; ; ) {
+      const { bytesRead } = await file.read(buffer, 0, buffer.length, position);
+      if (bytesRead === 0) return position - splitter.heldBytes();
+      splitter.write(buffer.subarray(0, bytesRead));
+      position += bytesRead;
+    }
+  } finally {
+    await file.close();
+  }
+}
+
+/** Parses JSON and plain-text lines. A line without a timestamp inherits the previous line's. */
+function createLineParser(path: string, begunAt: number): (text: string) => Line {
+  // On an instance, the directory is named for the role.
+  const folder = basename(dirname(path));
+  let before = begunAt;
+  return (text) => {
+    // Lines that are not JSON are Cassandra's, or the last output of a process.
+    const members: Line['members'] = readJsonLine(text) ?? { ...readTextLine(text, undefined) };
+    const { time, service, role = service ?? folder } = members;
+    const writtenAt = new Date(fieldText(time)).getTime();
+    if (!Number.isNaN(writtenAt)) before = writtenAt;
+    return { writtenAt: before, text, members: { ...members, role } };
+  };
+}
+
+/** Collects the newest `linesMax` lines from unordered input. */
+function createNewestCollector(linesMax: number) {
+  let kept: Line[] = [];
+  let total = 0;
+  const cut = () => {
+    kept = kept.sort(byTime).slice(-linesMax);
+  };
+  return {
+    add: (line: Line) => {
+      total += 1;
+      kept.push(line);
+      if (kept.length > 2 * linesMax) cut();
+    },
+    all: () => {
+      cut();
+      return { lines: kept, total };
+    },
+  };
+}

@@ -1,0 +1,32 @@
+#!/usr/bin/env node
+/**
+ * Entry point of the `picl-idp` CLI in a release, with only the commands for operating a service. A checkout and the
+ * installed package use `cli/picl-idp.ts`.
+ */
+
+import { Command } from 'commander';
+import { runCommandLine } from './command-line.ts';
+import { serviceCommands } from './commands.ts';
+import { keysCommand } from './keys/command.ts';
+import { logsCommand } from './log-search/command.ts';
+
+/** Commands that read `regions/` or templates, which a release does not have. */
+const CHECKOUT_ONLY_COMMANDS = ['cluster', 'ring', 'region', 'doctor', 'cost'];
+
+function unavailableCommand(name: string): Command {
+  return new Command(name)
+    .description('(requires a checkout or the installed package)')
+    .helpOption(false)
+    .allowUnknownOption()
+    .allowExcessArguments()
+    .action(() => {
+      throw new Error(
+        `${name}: a release has no environments; run this command from a checkout or the installed package`,
+      );
+    });
+}
+
+await runCommandLine('Operates the service on this host: keys, schema, storage nodes and users.', [
+  ...serviceCommands(keysCommand(), logsCommand()),
+  ...CHECKOUT_ONLY_COMMANDS.map(unavailableCommand),
+]);

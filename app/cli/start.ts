@@ -1,0 +1,19 @@
+/** `picl-idp start`: the equivalent of `npm start`, usable from any folder. */
+
+import { Command } from 'commander';
+
+/** A release contains the box itself; a checkout builds a release first, then starts it. Both read the command line. */
+const PROGRAM = import.meta.url.endsWith('.ts') ? '../../cli/start.ts' : './box.js';
+
+export function startCommand(): Command {
+  return new Command('start')
+    .description('Runs all services on this host, like npm start. See start --help for options.')
+    .helpOption(false)
+    .allowUnknownOption()
+    .allowExcessArguments()
+    .action(async (_options: object, { args }: Command) => {
+      process.argv.splice(2, process.argv.length, ...args);
+      process.env['BOX_STARTED_BY'] = 'picl-idp start';
+      await import(new URL(PROGRAM, import.meta.url).href);
+    });
+}

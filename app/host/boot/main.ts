@@ -1,0 +1,81 @@
+/** Entry point of `machine.js`, which attaches an instance's volume at boot and manages its log agent and log files. */
+
+import { EC2Client } from '@aws-sdk/client-ec2';
+import { ConfigError } from '../../platform/config.ts';
+import { EXIT_CONFIG } from '../../platform/lifecycle.ts';
+import { createLogger } from '../../platform/log.ts';
+import { SecretUnavailable } from '../../platform/secrets.ts';
+import { readReleaseVersion } from '../../platform/version.ts';
+import { cleanLogs } from '../log-agent/cleaner.ts';
+import { readLogAgentConfig } from '../log-agent/config.ts';
+import { waitUntilSent } from '../log-agent/flush.ts';
+import { LOG_FOLDERS } from '../log-agent/folders.ts';
+import { prepareLogAgent } from '../log-agent/prepare.ts';
+import { restartStalledAgent } from '../log-agent/stalled-agent.ts';
+import { attach } from './attach.ts';
+import { AttachError } from './attach-error.ts';
+import { readAttachConfig } from './config.ts';
+import { DEVICES_FOLDER } from './file-system.ts';
+import { readMachineIdentity } from './metadata.ts';
+
+const ATTEMPTS_MAX = 4;
+
+const COMMANDS = new Map([
+  ['attach', runAttach],
+  ['log-agent', runLogAgent],
+  ['send-last-lines', runSendLastLines],
+  ['clean-logs', runCleanLogs],
+]);
+
+const log = createLogger({ service: 'machine' });
+const [name = '', ...parameters] = process.argv.slice(2);
+const command = COMMANDS.get(name);
+if (command !== undefined && parameters.length === 0) {
+  await command().catch(fail);
+} else {
+  process.stderr.write(`usage: machine.js ${[...COMMANDS.keys()].join('|')}\n`);
+  process.exitCode = 1;
+}
+
+async function runAttach(): Promise<void> {
+  const config = readAttachConfig(process.env);
+  const machine = await readMachineIdentity(process.env);
+  log.info({ ...machine }, 'instance identified');
+  const ec2 = new EC2Client({ region: config.ATTACH_REGION, maxAttempts: ATTEMPTS_MAX });
+  try {
+    await attach({ ec2, log, machine, devicesFolder: DEVICES_FOLDER, now: Date.now }, config);
+  } finally {
+    ec2.destroy();
+  }
+}
+
+/** Prepares the log agent (rsyslogd), which the systemd unit then starts. */
+async function runLogAgent(): Promise<void> {
+  const config = readLogAgentConfig(process.env);
+  // The AWS SDK reads the agent's secret from this region, which is the instance's own.
+  process.env['AWS_REGION'] ??= config.LOG_AGENT_REGION;
+  const { instanceId } = await readMachineIdentity(process.env);
+  const origin = { machine: instanceId, release: readReleaseVersion().release };
+  await prepareLogAgent({ config, origin, folders: LOG_FOLDERS, log });
+}
+
+/** Waits for rsyslogd to send the remaining log lines. */
+async function runSendLastLines(): Promise<void> {
+  if (!(await waitUntilSent(LOG_FOLDERS))) log.warn('the log agent is stopping with unsent lines');
+}
+
+async function runCleanLogs(): Promise<void> {
+  const hasAgent = process.env['LOG_AGENT_ROUTERS'] !== undefined;
+  await cleanLogs({ folders: LOG_FOLDERS, log, now: Date.now, hasAgent });
+  if (hasAgent) await restartStalledAgent({ folders: LOG_FOLDERS, log, now: Date.now });
+}
+
+function fail(error: unknown): void {
+  process.exitCode = 1;
+  if (error instanceof ConfigError) {
+    process.stderr.write(`machine: ${error.message}\n`);
+    process.exitCode = EXIT_CONFIG;
+  } else if (error instanceof AttachError) log.error({ code: error.code }, error.message);
+  else if (error instanceof SecretUnavailable) log.error({ err: error }, error.message);
+  else log.fatal({ err: error }, 'exiting after an unhandled error');
+}

@@ -1,0 +1,52 @@
+/** Prepares the log agent's certificate, configuration and read offsets before each start. */
+
+import { join } from 'node:path';
+import type { Log } from '../../platform/log.ts';
+import { logCertificateSchema } from '../../platform/log-certificate.ts';
+import { writeSecretFile } from '../../platform/secret-file.ts';
+import { readJsonSecret } from '../../platform/secrets.ts';
+import type { LogAgentConfig } from './config.ts';
+import type { LogFolders } from './folders.ts';
+import { rewindJournal } from './journal-position.ts';
+import { rewindPositions } from './positions.ts';
+import {
+  CERTIFICATE_FILES,
+  CONFIGURATION_FILE,
+  JOURNAL_POSITION_FILE,
+  type LineOrigin,
+  rsyslogConfiguration,
+  WINDOW_LINES,
+} from './rsyslog.ts';
+
+/** Lines that may be recorded as sent but unacknowledged when the agent exits: a full RELP window plus one. */
+const MAX_UNACKNOWLEDGED_LINES = WINDOW_LINES + 1;
+
+interface PrepareOptions {
+  readonly config: LogAgentConfig;
+  readonly origin: LineOrigin;
+  readonly folders: LogFolders;
+  readonly log: Log;
+}
+
+/**
+ * Writes rsyslogd's files, readable only by its user. Lines that may not have arrived are resent, and deduplicated by
+ * id downstream.
+ * @throws SecretUnavailable if the certificate is missing.
+ */
+export async function prepareLogAgent({ config, origin, folders, log }: PrepareOptions): Promise<void> {
+  const identity = await readJsonSecret(config.LOG_AGENT_CERTIFICATE, logCertificateSchema);
+  const write = (name: string, text: string) =>
+    writeSecretFile(join(folders.configuration, name), text, { replace: true });
+  await write(CERTIFICATE_FILES.authority, identity.authority);
+  await write(CERTIFICATE_FILES.certificate, identity.certificate);
+  await write(CERTIFICATE_FILES.privateKey, identity.privateKey);
+  await write(CONFIGURATION_FILE, rsyslogConfiguration(config, origin, folders));
+
+  await rewindPositions(folders.positions, MAX_UNACKNOWLEDGED_LINES);
+  try {
+    await rewindJournal(join(folders.positions, JOURNAL_POSITION_FILE), { lines: MAX_UNACKNOWLEDGED_LINES });
+  } catch (error) {
+    // Start anyway: service logs matter more than a few journal entries.
+    log.warn({ err: error }, 'cannot rewind the journal cursor: some journal lines may be missing');
+  }
+}

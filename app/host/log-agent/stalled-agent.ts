@@ -1,0 +1,34 @@
+/** Restarts a stalled log agent. rsyslogd hangs forever if a router accepts its connection and never responds. */
+
+import { readFile, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Log } from '../../platform/log.ts';
+import type { LogFolders } from './folders.ts';
+import { lastProgressAt } from './positions.ts';
+import { readSegments } from './segments.ts';
+
+/** The agent's unit writes this file, and systemd deletes it when the unit stops. */
+const PROCESS_ID_FILE = 'process-id';
+/**
+ * Every service logs at least once a minute. While all routers are down, the agent restarts at this interval, which
+ * does not duplicate lines.
+ */
+const STALL_TIMEOUT_MS = 600_000;
+
+interface StalledAgentDeps {
+  readonly folders: LogFolders;
+  readonly log: Log;
+  readonly now: () => number;
+}
+
+/** Terminates the agent if lines are pending and none was sent for ten minutes. systemd then restarts it. */
+export async function restartStalledAgent({ folders, log, now }: StalledAgentDeps): Promise<void> {
+  const file = join(folders.configuration, PROCESS_ID_FILE);
+  const started = await stat(file).catch(() => undefined);
+  if (started === undefined) return;
+  const progressedAt = Math.max(started.mtimeMs, await lastProgressAt(folders.positions));
+  if (now() - progressedAt < STALL_TIMEOUT_MS) return;
+  if ((await readSegments(folders)).every(({ bytes, sentBytes }) => sentBytes >= bytes)) return;
+  log.warn('restarting the log agent: lines are pending, but it has sent nothing for ten minutes');
+  process.kill(Number(await readFile(file, 'utf8')), 'SIGTERM');
+}

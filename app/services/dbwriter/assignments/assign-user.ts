@@ -1,0 +1,124 @@
+/**
+ * Commands for token servers. Assignment uses optimistic concurrency: read the user from all regions, write
+ * conditionally, and retry on conflict.
+ */
+
+import { decideUser, type UserClaims } from '../../../domain/assignments/decide-user.ts';
+import type { Assignment, AssignmentStore, ServiceUser } from '../../../storage/assignment-ports.ts';
+import type { AssignmentWriter } from '../../../storage/commands/table.ts';
+import { StoreUnavailable } from '../../../storage/errors.ts';
+import { forWholeAccount } from '../../../storage/revoke-credentials.ts';
+import type { AccountLookup, AccountState } from './accounts.ts';
+
+/** Conflicts occur when several of a user's devices sign in at the same time. */
+const MAX_ATTEMPTS = 8;
+
+type AssignOutcome = Awaited<ReturnType<AssignmentWriter['settleUser']>>;
+type AssignInput = Parameters<AssignmentWriter['settleUser']>[0];
+
+interface AssignmentOptions {
+  /** @default - all users are treated as belonging to another issuer */
+  readonly accountOf?: AccountLookup;
+  /** Called after a user's uid is replaced, before the new uid is returned. @default - no-op */
+  readonly onReplaced?: () => Promise<void>;
+}
+
+const FOREIGN: AccountLookup = async () => ({ state: 'foreign' });
+const REVOKED: AssignOutcome = { outcome: 'refused', refusal: 'old-generation' };
+
+export function createAssignmentCommands(store: AssignmentStore, options: AssignmentOptions = {}): AssignmentWriter {
+  const { accountOf = FOREIGN, onReplaced = async () => undefined } = options;
+  const account = forWholeAccount(store);
+  return {
+    settleUser: (input) => retryOnConflict(() => assignOnce(store, input, { accountOf, onReplaced })),
+    applyAccountEvent: async (event) => {
+      if (event.kind === 'delete') await account.retireUser(event.email);
+      else await account.endOlderCredentials(event.email, { generation: event.generation });
+      return { outcome: 'applied' };
+    },
+  };
+}
+
+/**
+ * Retries a read-modify-write of a user until it succeeds without a conflict.
+ * @param decide resolves to undefined if the user changed after it was read
+ * @throws StoreUnavailable if every attempt conflicts
+ */
+export async function retryOnConflict<Value>(decide: () => Promise<Value | undefined>): Promise<Value> {
+  for (let attempts = 0; attempts < MAX_ATTEMPTS; attempts += 1) {
+    const result = await decide();
+    if (result !== undefined) return result;
+  }
+  throw new StoreUnavailable(`a user changed ${MAX_ATTEMPTS} times while a node was being assigned: try again`);
+}
+
+/** Returns undefined on a write conflict. */
+async function assignOnce(
+  store: AssignmentStore,
+  input: AssignInput,
+  options: Required<AssignmentOptions>,
+): Promise<AssignOutcome | undefined> {
+  const { service, email, clientState, newUsers } = input;
+  const user = { service, email };
+  const { pattern, user: seen } = await store.confirmedUser(user, { clientAddress: email });
+  if (pattern === undefined) return { outcome: 'unknown-service' };
+  const claims = { generation: BigInt(input.generation), keysChangedAt: BigInt(input.keysChangedAt), clientState };
+  const decided = decideUser(seen, claims, { newUsers });
+  if (decided.decision === 'refuse') return { outcome: 'refused', refusal: decided.refusal };
+  // Check before writing, so that a revoked credential can neither use node capacity nor set the user's client state.
+  if (isRevoked(await options.accountOf(email), claims)) return REVOKED;
+  if (decided.decision === 'assign') return assignUid(store, { user, pattern, seen, claims: decided.user }, options);
+  // Unreachable: a user without a record is always assigned or rejected above.
+  if (seen === undefined) return undefined;
+  if (decided.decision === 'accept') return settledOutcome(pattern, seen);
+  const raised = await store.raiseUser(user, { seen, claims: decided.user });
+  return raised === 'raised' ? settledOutcome(pattern, { ...seen, ...decided.user }) : undefined;
+}
+
+/** A credential without a generation cannot be checked against password changes. */
+function isRevoked(account: AccountState, { generation }: UserClaims): boolean {
+  if (account.state !== 'live') return account.state === 'deleted';
+  return generation > 0n && generation < BigInt(account.generation);
+}
+
+interface NewUid {
+  readonly user: ServiceUser;
+  readonly pattern: string;
+  readonly seen: Assignment | undefined;
+  readonly claims: UserClaims;
+}
+
+/** Returns undefined on a write conflict. */
+async function assignUid(
+  store: AssignmentStore,
+  { user, pattern, seen, claims }: NewUid,
+  { accountOf, onReplaced }: Required<AssignmentOptions>,
+): Promise<AssignOutcome | undefined> {
+  const assigned = await store.assignUser(user, { seen, claims });
+  if (assigned.outcome !== 'assigned') return assigned.outcome === 'no-capacity' ? assigned : undefined;
+  if (seen !== undefined) {
+    await onReplaced();
+    return settledOutcome(pattern, assigned.user);
+  }
+  // Check again: an account event delivered between the first check and the insert found no record to update.
+  const account = await accountOf(user.email);
+  if (!isRevoked(account, claims)) return settledOutcome(pattern, assigned.user);
+  if (account.state === 'live') await store.endOlderCredentials(user.email, { generation: account.generation });
+  else await store.retireUser(user.email);
+  return REVOKED;
+}
+
+function settledOutcome(
+  pattern: string,
+  { uid, node, ...claims }: Pick<Assignment, 'uid' | 'node'> & UserClaims,
+): AssignOutcome {
+  return {
+    outcome: 'settled',
+    pattern,
+    uid,
+    node,
+    generation: String(claims.generation),
+    keysChangedAt: String(claims.keysChangedAt),
+    clientState: claims.clientState,
+  };
+}

@@ -1,0 +1,97 @@
+/** Operator commands that manage storage nodes and their user assignments. */
+
+import { RETIRED_GENERATION } from '../../../domain/assignments/decide-user.ts';
+import { findAccountByAddress } from '../../../storage/account-lookup.ts';
+import type { AssignmentStore } from '../../../storage/assignment-ports.ts';
+import type { NodeWriter } from '../../../storage/commands/table.ts';
+import type { AccountReader } from '../../../storage/ports.ts';
+import { forWholeAccount } from '../../../storage/revoke-credentials.ts';
+import { retryOnConflict } from './assign-user.ts';
+import { switchUser } from './switch-user.ts';
+
+/** Maximum clock skew between dbwriters. Added to the revocation time so that it also covers concurrent assignments. */
+const CLOCK_SKEW_MS = 5000;
+/** Operators send one request at a time, so they can share one requester identity. */
+const REQUESTER = { clientAddress: 'operators' };
+const NO_CLAIMS = { generation: 0n, keysChangedAt: 0n, clientState: '' };
+
+export function createNodeCommands({
+  store,
+  accountsHost,
+  now,
+}: {
+  readonly store: AssignmentStore & Pick<AccountReader, 'accountByEmail' | 'accountByUid'>;
+  /** The issuer host, as it appears in certificates. */
+  readonly accountsHost: string;
+  readonly now: () => number;
+}): NodeWriter {
+  return {
+    listNodes: async ({ service }) => ({ outcome: 'listed', nodes: [...(await store.nodesOf(service))] }),
+    addNode: async ({ service, ...node }) => ({ outcome: await store.addNode(service, node) }),
+    updateNode: async ({ service, ...changes }) => ({ outcome: await store.updateNode(service, changes) }),
+    revokeNode: async ({ service, node }) => {
+      const revokedAt = now() + CLOCK_SKEW_MS;
+      const updated = await store.updateNode(service, { node, revokedAt, closed: true });
+      return updated === 'updated' ? { outcome: 'revoked', revokedAt } : { outcome: updated };
+    },
+    removeNode: async ({ service, node }) => ({ outcome: await store.removeNode(service, node) }),
+    unassignNode: async ({ service, ...part }) => ({
+      outcome: 'unassigned',
+      ...(await store.unassignNode(service, part)),
+    }),
+
+    findAccount: async ({ email }) => {
+      const account = await findAccountByAddress(store, email, REQUESTER);
+      return account === undefined
+        ? { outcome: 'unknown-account' }
+        : { outcome: 'found', email: `${account.uid}@${accountsHost}` };
+    },
+    showUser: async (user) => {
+      const { user: found } = await store.confirmedUser(user, REQUESTER);
+      if (found === undefined) return { outcome: 'unknown-user' };
+      const { uid, node, hasNode, generation, keysChangedAt, clientState } = found;
+      return {
+        outcome: 'known',
+        uid,
+        ...(hasNode ? { node } : {}),
+        generation: String(generation),
+        keysChangedAt: String(keysChangedAt),
+        clientState,
+        retired: generation === RETIRED_GENERATION,
+      };
+    },
+    pinUser: ({ service, email, node }) =>
+      retryOnConflict(async () => {
+        const user = { service, email };
+        const { pattern, user: seen } = await store.confirmedUser(user, REQUESTER);
+        if (pattern === undefined) return { outcome: 'unknown-service' };
+        if (seen?.generation === RETIRED_GENERATION) return { outcome: 'retired-user' };
+        const { generation, keysChangedAt, clientState } = seen ?? NO_CLAIMS;
+        const claims = { generation, keysChangedAt, clientState };
+        const pinned = await store.assignUser(user, { seen, claims, node });
+        if (pinned.outcome === 'assigned') return { outcome: 'pinned', uid: pinned.user.uid };
+        return pinned.outcome === 'moved' ? undefined : { outcome: 'unknown-node' };
+      }),
+    unassignUser: async (user) => ({ outcome: await store.unassignUser(user) }),
+    retireUser: async ({ email }) => ({ outcome: await forWholeAccount(store).retireUser(email) }),
+    switchUser: (input) => switchUser(store, input),
+
+    listLeftData: async ({ service, ...part }) => {
+      const data = await store.leftData(service, part);
+      const shown = data.map(({ generation, keysChangedAt, ...rest }) => ({
+        ...rest,
+        generation: String(generation),
+        keysChangedAt: String(keysChangedAt),
+      }));
+      return { outcome: 'listed', data: shown };
+    },
+    forgetData: async ({ service, ...data }) => {
+      await store.forgetData(service, data);
+      return { outcome: 'forgotten' };
+    },
+    recountNodes: async (counted) => {
+      await store.recountNodes(counted);
+      return { outcome: 'recounted' };
+    },
+  };
+}

@@ -1,0 +1,186 @@
+/** Commands that create and delete accounts. */
+
+import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
+import { nextGeneration } from '../../../domain/accounts/generation.ts';
+import { isContested, withSignUpMark } from '../../../domain/accounts/sign-up-marks.ts';
+import { accountBeforeSignUp, findAccountByAddress } from '../../../storage/account-lookup.ts';
+import type { AccountWriter, CommandInput } from '../../../storage/commands/table.ts';
+import type { AccountRecord, SealedAccountRecord } from '../../../storage/records.ts';
+import { auditAccount } from '../command-audit.ts';
+import { deleteEvent, loginEvents, verifiedEvent } from './account-events.ts';
+import {
+  type AccountSecrets,
+  authenticatePassword,
+  checkPassword,
+  makeCode,
+  rejectWeakVerifier,
+  sealedAccount,
+  sealSecrets,
+} from './account-secrets.ts';
+import { type CommandContext, CommandRefused, tryPostMail } from './context.ts';
+import { tryPutDevice } from './devices.ts';
+import { issueSession } from './new-tokens.ts';
+
+const KEY_BYTES = 32;
+const UID_BYTES = 16;
+/** Allowed clock skew between regions, so that the second of two concurrent sign-ups does not replace the first. */
+const CLOCK_SKEW_MS = 1000;
+
+export function createAccountLifecycle(
+  context: CommandContext,
+): Pick<AccountWriter, 'createAccount' | 'destroyAccount'> {
+  const { store, now } = context;
+  return {
+    createAccount: async (input) => {
+      rejectTestOptions(context, input);
+      const claimed = await claimAddress(context, input);
+      if (claimed === undefined) return { outcome: 'email-taken' };
+      const { account, secrets, code } = claimed;
+      const { uid, verified } = account;
+      auditAccount(uid);
+      const { request, mail, device, wantsKeys, sessionCreatedAt, password } = input;
+      const session = await issueSession(context, {
+        account,
+        request,
+        createdAt: sessionCreatedAt,
+        keys: wantsKeys ? { secrets, wrapwrapKey: password.wrapwrapKey } : undefined,
+        events: loginEvents(account, {
+          service: mail.service,
+          deviceCount: 1,
+          userAgent: request.userAgent,
+          at: now(),
+        }),
+      });
+      const deviceId = await tryPutDevice(context, { uid, sessionStoredId: session.storedId, device });
+      if (!verified) {
+        const mailContext = { ...mail, ...language(input) };
+        await tryPostMail(
+          context,
+          { kind: 'verify-email', to: account.email, uid, code, context: mailContext },
+          { account },
+        );
+      }
+      return {
+        outcome: 'created',
+        uid,
+        verified,
+        session: session.shown,
+        ...(deviceId === undefined ? {} : { deviceId }),
+      };
+    },
+
+    destroyAccount: async (input) => {
+      const proven = await authenticatePassword(context, input);
+      if (proven.outcome !== 'right') return proven;
+      // Otherwise an attacker could delete the account and sign up again, with a code that verifies it without the password.
+      if (isContested(proven.account)) return { outcome: 'contested' };
+      const at = now();
+      const deleted = await store.deleteAccount(proven.account, {
+        deadAt: at,
+        onlyUnverified: false,
+        events: [deleteEvent(input.uid, at)],
+      });
+      return { outcome: deleted === 'deleted' ? 'destroyed' : 'unknown-account' };
+    },
+  };
+}
+
+/**
+ * Creates an account for the email address. Returns undefined if another account owns it.
+ * For an address with a single encoding there is no cross-region read first, because the claim is a global conditional
+ * write. If the claim fails, the owner is read from all regions: it may be a replaceable unverified account that has
+ * not replicated here yet.
+ */
+async function claimAddress(context: CommandContext, input: CommandInput<'createAccount'>) {
+  const { store, now } = context;
+  const { email, request } = input;
+  const startedAt = now();
+  const tryClaim = async (owner: AccountRecord | undefined) => {
+    if (owner?.verified === true) return undefined;
+    const replacement = owner && (await checkReplacement(context, owner, input));
+    if (replacement === 'blocked') return undefined;
+    const candidate = newAccount(context, { input, replaced: owner, contested: replacement === 'contested' });
+    const events = candidate.account.verified ? [verifiedEvent(candidate.account, now())] : [];
+    const created = await store.createAccount(candidate.account, { replacesUid: owner?.uid, events });
+    return created === 'created' ? candidate : undefined;
+  };
+  const known = await accountBeforeSignUp(store, email, request);
+  const claimed = await tryClaim(known);
+  if (claimed !== undefined || known !== undefined) return claimed;
+  const owner = await findAccountByAddress(store, email, request);
+  const isOlder = owner !== undefined && owner.createdAt < startedAt - CLOCK_SKEW_MS;
+  return isOlder ? tryClaim(owner) : undefined;
+}
+
+/**
+ * Decides whether a sign-up may replace an unverified account, and whether the new account is contested. The verification emails of both look the
+ * same, so the new code alone is safe only if the password is unchanged.
+ */
+async function checkReplacement(
+  context: CommandContext,
+  replaced: AccountRecord,
+  { email, password, request }: CommandInput<'createAccount'>,
+): Promise<'same-password' | 'contested' | 'blocked'> {
+  const counted = await context.limits.countReplacement(email);
+  if (counted === 'blocked') return 'blocked';
+  // The owner's next sign-up will be blocked, and so cannot contest this one.
+  if (counted === 'last') return 'contested';
+  const sealed = await sealedAccount(context, replaced, request);
+  if (sealed === undefined || isContested(sealed)) return 'contested';
+  return checkPassword(sealed, password, context.keyring).outcome === 'right' ? 'same-password' : 'contested';
+}
+
+function language({ request }: CommandInput<'createAccount'>) {
+  return request.acceptLanguage === null ? {} : { acceptLanguage: request.acceptLanguage };
+}
+
+function rejectTestOptions(context: CommandContext, input: CommandInput<'createAccount'>): void {
+  rejectWeakVerifier(context, input.password);
+  if (context.development) return;
+  if (input.preVerified) throw new CommandRefused('preVerified: is for development only');
+  if (input.sessionCreatedAt !== undefined) throw new CommandRefused('sessionCreatedAt: is for development only');
+}
+
+function newAccount(
+  context: CommandContext,
+  {
+    input,
+    replaced,
+    contested,
+  }: { input: CommandInput<'createAccount'>; replaced: AccountRecord | undefined; contested: boolean },
+): { account: SealedAccountRecord; secrets: AccountSecrets; code: string } {
+  const { random, now } = context;
+  const { email, password, preVerified, request } = input;
+  const uid = newUid(random(UID_BYTES));
+  const createdAt = now();
+  // Must exceed the replaced account's generation, even if that account was created on a host whose clock was ahead.
+  const generation = replaced === undefined ? createdAt : nextGeneration(createdAt, replaced.generation);
+  const verifyHash = Buffer.from(password.verifyHash, 'hex');
+  const secrets = { kA: random(KEY_BYTES), wrapWrapKb: random(KEY_BYTES), verifyHash };
+  const { code, sealed } = makeCode(`email-code:${uid}`, context);
+  const account = {
+    uid,
+    // Reuse the replaced account's key, so that two concurrent sign-ups contend for the same row.
+    normalizedEmail: replaced?.normalizedEmail ?? normalizeEmail(email),
+    email,
+    verified: preVerified,
+    generation,
+    keysChangedAt: generation,
+    createdAt,
+    verifierVersion: password.verifierVersion,
+    authSalt: password.authSalt,
+    lockedAt: null,
+    locale: request.acceptLanguage,
+    sealedSecrets: sealSecrets(secrets, { uid, generation }, context),
+    sealedEmailCode: withSignUpMark(sealed, contested ? 'contested' : 'expires'),
+    sealedUnlockCode: null,
+  };
+  return { account, secrets, code };
+}
+
+/** Formats 16 random bytes as a version 4 UUID, in hex without dashes. @see RFC 9562, 5.4 */
+function newUid(bytes: Buffer): string {
+  bytes.writeUInt8((bytes.readUInt8(6) & 0x0f) | 0x40, 6);
+  bytes.writeUInt8((bytes.readUInt8(8) & 0x3f) | 0x80, 8);
+  return bytes.toString('hex');
+}

@@ -1,0 +1,232 @@
+/** Encrypts and decrypts account secrets and emailed codes, and verifies passwords against those secrets. */
+
+import { timingSafeEqual } from 'node:crypto';
+import type { Hex } from '../../../domain/accounts/hex.ts';
+import {
+  isSealedWithOldKey,
+  openWithKeyring,
+  type RandomBytes,
+  type SealingKeyring,
+  sealWithKeyring,
+} from '../../../domain/accounts/sealing.ts';
+import type { StretchedPassword } from '../../../storage/commands/values.ts';
+import type { AccountKey, Requester } from '../../../storage/ports.ts';
+import { type AccountRecord, FORCED_RESET_SALT, type SealedAccountRecord } from '../../../storage/records.ts';
+import type { TooManyGuesses } from '../limits/password-limits.ts';
+import { type CommandContext, CommandRefused, tryPostMail } from './context.ts';
+import { rememberSpelling, spellingToTry } from './spellings.ts';
+
+export interface AccountSecrets {
+  /** 32 bytes. Never changes. */
+  readonly kA: Buffer;
+  /** 32 bytes: wrapKb XOR the wrapping key derived from the password hash. */
+  readonly wrapWrapKb: Buffer;
+  /** 32 bytes */
+  readonly verifyHash: Buffer;
+}
+
+type SealingDeps = { readonly keyring: SealingKeyring; readonly random: RandomBytes };
+type SecretsVersion = { readonly uid: Hex; readonly generation: number };
+
+/**
+ * Encrypts an account's secrets, bound to its uid and generation. An old verifier copied back into the row fails to
+ * decrypt.
+ */
+export function sealSecrets(
+  { kA, wrapWrapKb, verifyHash }: AccountSecrets,
+  purpose: SecretsVersion,
+  { keyring, random }: SealingDeps,
+): string {
+  return sealWithKeyring(Buffer.concat([kA, wrapWrapKb, verifyHash]), {
+    keyring,
+    random,
+    context: secretsContext(purpose),
+  });
+}
+
+/** @throws SealBroken */
+export function openSecrets(account: SealedAccountRecord, keyring: SealingKeyring): AccountSecrets {
+  const bytes = openWithKeyring(account.sealedSecrets, { keyring, context: secretsContext(account) });
+  return { kA: bytes.subarray(0, 32), wrapWrapKb: bytes.subarray(32, 64), verifyHash: bytes.subarray(64) };
+}
+
+function secretsContext({ uid, generation }: SecretsVersion): string {
+  return `secrets:${uid}:${generation}`;
+}
+
+/** The length of an emailed code. */
+export const CODE_BYTES = 16;
+
+/** The encryption context of an emailed code, which prevents its use for another purpose. */
+type CodePurpose = `email-code:${Hex}` | `unlock-code:${Hex}`;
+
+/** Generates a code. `code` is emailed to the user, and its encrypted form `sealed` is stored. */
+export function makeCode(purpose: CodePurpose, { keyring, random }: SealingDeps): { code: Hex; sealed: string } {
+  const code = random(CODE_BYTES);
+  return { code: code.toString('hex'), sealed: sealWithKeyring(code, { keyring, random, context: purpose }) };
+}
+
+/** @throws SealBroken */
+export function openCode(sealed: string, purpose: CodePurpose, keyring: SealingKeyring): Hex {
+  return openWithKeyring(sealed, { keyring, context: purpose }).toString('hex');
+}
+
+/** Compares two hex strings in constant time. */
+export function sameCode(left: Hex, right: Hex): boolean {
+  const leftBytes = Buffer.from(left, 'hex');
+  const rightBytes = Buffer.from(right, 'hex');
+  return leftBytes.length === rightBytes.length && timingSafeEqual(leftBytes, rightBytes);
+}
+
+/** The salt and hashing scheme of an account's password. */
+type HashParameters = Pick<StretchedPassword, 'authSalt' | 'verifierVersion'>;
+
+type PasswordChecked =
+  | { readonly outcome: 'right'; readonly secrets: AccountSecrets }
+  | { readonly outcome: 'wrong-password' }
+  | ({ readonly outcome: 'password-moved' } & HashParameters);
+
+/**
+ * Verifies a password hash against an account.
+ * Returns `password-moved` with the current salt and version if either has changed since the hash was computed.
+ */
+export function checkPassword(
+  account: SealedAccountRecord,
+  password: StretchedPassword,
+  keyring: SealingKeyring,
+): PasswordChecked {
+  const { authSalt, verifierVersion } = account;
+  // After a forced reset the old verifier is still stored with the keys. Never compare it, because the caller can send
+  // any salt.
+  const mustReset = authSalt === FORCED_RESET_SALT;
+  if (mustReset || password.authSalt !== authSalt || password.verifierVersion !== verifierVersion) {
+    return { outcome: 'password-moved', authSalt, verifierVersion };
+  }
+  const secrets = openSecrets(account, keyring);
+  const right = timingSafeEqual(secrets.verifyHash, Buffer.from(password.verifyHash, 'hex'));
+  return right ? { outcome: 'right', secrets } : { outcome: 'wrong-password' };
+}
+
+type PasswordAttempt = {
+  readonly uid: Hex;
+  /** The normalized address, which is the account's primary key. */
+  readonly email: string;
+  readonly typedEmail?: string | undefined;
+  readonly password: StretchedPassword;
+  readonly request: Requester;
+};
+
+type PasswordAuthResult =
+  | { readonly outcome: 'right'; readonly account: SealedAccountRecord; readonly secrets: AccountSecrets }
+  | { readonly outcome: 'wrong-password'; readonly spelling?: string | null }
+  | { readonly outcome: 'locked' | 'unknown-account' }
+  | ({ readonly outcome: 'password-moved' } & HashParameters);
+
+/**
+ * Looks up the account and verifies the password. Failures are counted, and too many lock the account. A locked account
+ * is rejected before the comparison.
+ * @throws StoreUnavailable if the result needs a cross-region read and another region does not respond.
+ */
+export function authenticatePassword(
+  context: CommandContext,
+  attempt: PasswordAttempt,
+): Promise<PasswordAuthResult | TooManyGuesses> {
+  const { email, request } = attempt;
+  const guess = { clientAddress: request.clientAddress, email };
+  return context.limits.checkGuess(guess, () => checkPasswordEverywhere(context, attempt));
+}
+
+async function checkPasswordEverywhere(context: CommandContext, attempt: PasswordAttempt): Promise<PasswordAuthResult> {
+  const { store, limits } = context;
+  const { uid, email, request } = attempt;
+  const local = await store.sealedAccountByEmail(email, request);
+  const seen = await checkAgainstAccount(context, local, attempt);
+  // No cross-region read is needed: the store has already confirmed a missing row, and an unlock replicates quickly.
+  if (local === undefined || seen.outcome === 'right' || seen.outcome === 'locked') return seen;
+  // The local row may be stale, holding a previous password or a previous account.
+  const account = await store
+    .confirmedAccount({ uid, normalizedEmail: email }, request)
+    .catch(async (error: unknown) => {
+      // Count the unconfirmed failure. Otherwise an attacker who makes cross-region reads fail could guess without
+      // limit.
+      if (seen.outcome === 'wrong-password')
+        await limits.recordFailure({ clientAddress: request.clientAddress, email: local.email });
+      throw error;
+    });
+  const confirmed = await checkAgainstAccount(context, account, attempt);
+  if (account !== undefined && confirmed.outcome === 'wrong-password') {
+    const spelling = await spellingToTry(context, account, attempt);
+    const failure = { clientAddress: request.clientAddress, email: account.email, hasSpellingHint: spelling !== null };
+    const { lock } = await limits.recordFailure(failure);
+    if (lock) await lockAndNotify(context, account);
+    if (attempt.typedEmail !== undefined) return { ...confirmed, spelling };
+  }
+  return confirmed;
+}
+
+/**
+ * Reads an account with its encrypted secrets. Falls back to a cross-region read if the local row is older than
+ * `account`.
+ */
+export async function sealedAccount(
+  { store }: Pick<CommandContext, 'store'>,
+  account: AccountRecord,
+  requester: Requester,
+): Promise<SealedAccountRecord | undefined> {
+  const local = await store.sealedAccountByEmail(account.normalizedEmail, requester);
+  const isStale = local === undefined || local.uid !== account.uid || local.generation < account.generation;
+  return isStale ? store.confirmedAccount(account, requester) : local;
+}
+
+/** Checks a password against one row of the account. */
+async function checkAgainstAccount(
+  context: CommandContext,
+  account: SealedAccountRecord | undefined,
+  attempt: PasswordAttempt,
+): Promise<PasswordAuthResult> {
+  const { uid, password } = attempt;
+  if (account?.uid !== uid) return { outcome: 'unknown-account' };
+  if (account.lockedAt !== null) return { outcome: 'locked' };
+  const checked = checkPassword(account, password, context.keyring);
+  if (checked.outcome !== 'right') return checked;
+  await reencryptIfOldKey(context, account, checked.secrets);
+  await rememberSpelling(context, account, attempt);
+  return { ...checked, account };
+}
+
+/** Locks an account, and stores a new code that unlocks it. */
+export async function lockAccount({ store, keyring, random, now }: CommandContext, account: AccountKey) {
+  const { code, sealed } = makeCode(`unlock-code:${account.uid}`, { keyring, random });
+  return { code, outcome: await store.lockAccount(account, { lockedAt: now(), sealedUnlockCode: sealed }) };
+}
+
+async function lockAndNotify(context: CommandContext, account: AccountRecord): Promise<void> {
+  const { code, outcome } = await lockAccount(context, account);
+  if (outcome !== 'locked') return;
+  const { uid, email, locale } = account;
+  context.log.warn({ uid }, 'account locked after too many wrong passwords');
+  const mail = {
+    kind: 'unlock-account',
+    to: email,
+    uid,
+    code,
+    context: { acceptLanguage: locale ?? undefined },
+  } as const;
+  await tryPostMail(context, mail, { account });
+}
+
+async function reencryptIfOldKey(
+  { store, keyring, random }: CommandContext,
+  account: SealedAccountRecord,
+  secrets: AccountSecrets,
+): Promise<void> {
+  if (!isSealedWithOldKey(account.sealedSecrets, keyring)) return;
+  const sealedSecrets = sealSecrets(secrets, account, { keyring, random });
+  await store.resealSecrets(account, { seen: account.sealedSecrets, sealedSecrets });
+}
+
+/** Rejects the test-only verifier version 0 outside development. */
+export function rejectWeakVerifier({ development }: CommandContext, { verifierVersion }: StretchedPassword): void {
+  if (verifierVersion === 0 && !development)
+    throw new CommandRefused('password.verifierVersion: 0 is for development only');
+}

@@ -1,0 +1,43 @@
+/** The dependencies and helpers shared by all dbwriter commands. */
+
+import type { RandomBytes, SealingKeyring } from '../../../domain/accounts/sealing.ts';
+import type { Mail } from '../../../mail/mail.ts';
+import type { Log } from '../../../platform/log.ts';
+import type { AccountStore } from '../../../storage/ports.ts';
+import type { SyncData } from '../assignments/sync-data.ts';
+import type { Limits } from '../limits/limits.ts';
+import type { MailOwner, PostMail } from '../mails/queue.ts';
+
+export interface CommandContext {
+  readonly store: AccountStore;
+  readonly keyring: SealingKeyring;
+  readonly limits: Limits;
+  readonly postMail: PostMail;
+  /** Undefined unless the built-in Sync storage service is in use. */
+  readonly syncData?: SyncData | undefined;
+  /** The webheads' public URL. The MAC of each client request covers its host and port. */
+  readonly publicUrl: string;
+  /** Enables test-only features: pre-verified accounts, backdated sessions, the lock command and verifier version 0. */
+  readonly development: boolean;
+  readonly sessionIdleMs: number;
+  readonly now: () => number;
+  readonly random: RandomBytes;
+  readonly log: Log;
+}
+
+/** Input that a webhead should never send in this environment. Returned as 400, because a retry cannot succeed. */
+export class CommandRefused extends Error {
+  override readonly name = 'CommandRefused';
+  readonly statusCode = 400;
+}
+
+/** Queues an email. @returns false if that fails. The change that triggered the email is not rolled back. */
+export async function tryPostMail({ postMail, log }: CommandContext, mail: Mail, owner: MailOwner): Promise<boolean> {
+  try {
+    await postMail(mail, owner);
+    return true;
+  } catch (error) {
+    log.error({ err: error, mail: mail.kind }, 'failed to queue email');
+    return false;
+  }
+}

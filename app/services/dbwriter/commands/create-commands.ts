@@ -1,0 +1,36 @@
+/** Assembles the dbwriter's account commands from the modules in this directory. */
+
+import type { AccountWriter } from '../../../storage/commands/table.ts';
+import { createAccountLifecycle } from './account-lifecycle.ts';
+import type { CommandContext } from './context.ts';
+import { createDeviceCommands } from './device-commands.ts';
+import { createDevices } from './devices.ts';
+import { createEmailVerification } from './email-verification.ts';
+import { createOauth } from './oauth.ts';
+import { createPasswordForgot } from './password-forgot.ts';
+import { createPasswordSet } from './password-set.ts';
+import { createSessions } from './sessions.ts';
+import { createSyncDataCommands } from './sync-data.ts';
+
+/**
+ * Creates all account commands. They throw StoreUnavailable, or CommandRefused for input that this environment forbids.
+ */
+export function createCommands(context: CommandContext): AccountWriter {
+  const { limits } = context;
+  return {
+    ...createAccountLifecycle(context),
+    ...createEmailVerification(context),
+    ...createPasswordSet(context),
+    ...createPasswordForgot(context),
+    ...createSessions(context),
+    ...createDevices(context),
+    ...createDeviceCommands(context),
+    ...createOauth(context),
+    ...createSyncDataCommands(context),
+    checkLimit: (input) => limits.check(input),
+    ban: async (input) => {
+      await limits.ban(input);
+      return { outcome: 'banned' };
+    },
+  };
+}

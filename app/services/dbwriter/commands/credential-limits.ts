@@ -1,0 +1,98 @@
+/** Limits an account's sessions and refresh tokens so that all can be listed. A new credential is never rejected: it evicts an old one. */
+
+import { holderOf, holdersOf } from '../../../domain/oauth/holders.ts';
+import { liveCredential } from '../../../storage/live-tokens.ts';
+import { CREDENTIALS_MAX } from '../../../storage/ports.ts';
+import type { AccountRecord, SessionRecord } from '../../../storage/records.ts';
+import type { CommandContext } from './context.ts';
+import { revoke } from './sign-out.ts';
+
+/** Credentials that descend from one sign-in with the password. A stolen session can take no more of the account's list than this. */
+const PER_SIGN_IN_MAX = 100;
+/** Expired credentials that one request removes from the list. */
+const EXPIRED_PER_REQUEST_MAX = 16;
+
+/** Evicts credentials before a password sign-in. A failure is only logged, because it must not lock the user out. */
+export async function makeRoomForSignIn(context: CommandContext, account: AccountRecord): Promise<void> {
+  try {
+    if ((await context.store.countSessions(account)) < CREDENTIALS_MAX) return;
+    const live = await liveCredentials(context, account);
+    // Evict one more than is added, so that an account above the limit returns to it without losing many sessions at once.
+    await evict(
+      context,
+      account,
+      accountVictims(live).slice(0, Math.min(2, Math.max(0, live.length + 1 - CREDENTIALS_MAX))),
+    );
+  } catch (error) {
+    context.log.warn({ err: error, uid: account.uid }, "a sign-in could not check the account's number of sessions");
+  }
+}
+
+interface Grant {
+  /** The session that issues the credentials. */
+  readonly issuer: SessionRecord;
+  readonly clientId: string;
+  readonly count: number;
+}
+
+/** Evicts credentials before a session issues new ones: first from the same sign-in, and from others only if the account is full. */
+export async function makeRoomForGrant(
+  context: CommandContext,
+  account: AccountRecord,
+  { issuer, clientId, count }: Grant,
+): Promise<void> {
+  if ((await context.store.countSessions(account)) + count <= PER_SIGN_IN_MAX) return;
+  const live = await liveCredentials(context, account);
+  const [signIn] = holdersOf(issuer);
+  const isIssuer = ({ storedId }: SessionRecord) => storedId === issuer.storedId;
+  const isOfSignIn = (one: SessionRecord) => holdersOf(one)[0] === signIn;
+  const issued = live.filter((one) => one.lineage !== undefined && isOfSignIn(one));
+  const own = signInVictims(
+    issued.filter((one) => !isIssuer(one)),
+    clientId,
+  ).slice(0, Math.max(0, issued.length + count - PER_SIGN_IN_MAX));
+  const excess = Math.min(count, live.length + count - CREDENTIALS_MAX) - own.length;
+  const others = accountVictims(live)
+    .filter((one) => !isOfSignIn(one))
+    .slice(0, Math.max(0, excess));
+  await evict(context, account, [...own, ...others]);
+}
+
+/** The account's live credentials. Removes some expired ones, which would otherwise fill the list. */
+async function liveCredentials(context: CommandContext, account: AccountRecord): Promise<readonly SessionRecord[]> {
+  const options = { now: context.now(), idleMsMax: context.sessionIdleMs };
+  const listed = await context.store.sessionsOf(account);
+  const isLive = (token: SessionRecord) => liveCredential({ token, account }, options) !== undefined;
+  // A newer generation is not expired: the password was set after this request read the account.
+  const expired = listed.filter((one) => !isLive(one) && one.generation <= account.generation);
+  await revoke(context, expired.slice(0, EXPIRED_PER_REQUEST_MAX));
+  return listed.filter(isLive);
+}
+
+const byLastUse = (a: SessionRecord, b: SessionRecord) => a.lastAccessAt - b.lastAccessAt;
+
+/** Eviction candidates in order. A device's credential is never evicted, and that client's other credentials go last. */
+function accountVictims(live: readonly SessionRecord[]): readonly SessionRecord[] {
+  const withDevice = new Set(live.filter(({ deviceId }) => deviceId !== null).map(holderOf));
+  const rank = (one: SessionRecord) => Number(withDevice.has(holderOf(one)));
+  return live.filter(({ deviceId }) => deviceId === null).sort((a, b) => rank(a) - rank(b) || byLastUse(a, b));
+}
+
+/** In the order of eviction: the requesting client's earlier tokens, then others without a device, then the newest devices. */
+function signInVictims(issued: readonly SessionRecord[], clientId: string): readonly SessionRecord[] {
+  const rank = (one: SessionRecord) => Number(one.clientId !== clientId);
+  return [
+    ...issued.filter(({ deviceId }) => deviceId === null).sort((a, b) => rank(a) - rank(b) || byLastUse(a, b)),
+    ...issued.filter(({ deviceId }) => deviceId !== null).sort((a, b) => b.createdAt - a.createdAt),
+  ];
+}
+
+async function evict(
+  context: CommandContext,
+  { uid }: AccountRecord,
+  victims: readonly SessionRecord[],
+): Promise<void> {
+  if (victims.length === 0) return;
+  await revoke(context, victims);
+  context.log.info({ uid, rows: victims.length }, 'revoked old credentials to make room for new ones');
+}

@@ -1,0 +1,122 @@
+/** Commands that register, update and remove devices. */
+
+import { holderOf, holdersOf } from '../../../domain/oauth/holders.ts';
+import type { AccountWriter, CommandOutcome } from '../../../storage/commands/table.ts';
+import type { DeviceDescription } from '../../../storage/commands/values.ts';
+import type { LiveToken } from '../../../storage/live-tokens.ts';
+import type { AccountRecord, SessionRecord } from '../../../storage/records.ts';
+import type { CommandContext } from './context.ts';
+import { authenticateSession } from './proofs.ts';
+import { revokeRelated, signOut } from './sign-out.ts';
+
+const DEVICE_ID_BYTES = 16;
+
+export function createDevices(context: CommandContext): Pick<AccountWriter, 'putDevice' | 'destroyDevice'> {
+  return {
+    putDevice: async ({ device, ...signed }) => {
+      const auth = await authenticateSession(context, 'putDevice', signed);
+      if (auth === undefined) return { outcome: 'invalid-token' };
+      if (await belongsToAncestor(context, auth, device.id)) return { outcome: 'unknown-device' };
+      return putDevice(context, { uid: auth.account.uid, sessionStoredId: auth.token.storedId, device });
+    },
+
+    destroyDevice: async ({ id, ...signed }) => {
+      const auth = await authenticateSession(context, 'destroyDevice', signed);
+      if (auth === undefined) return { outcome: 'invalid-token' };
+      return { outcome: await destroyDevice(context, auth, id) };
+    },
+  };
+}
+
+/**
+ * Removes a device and signs out its holder (the client that owns it). A caller that removes one of its own extra
+ * devices stays signed in.
+ */
+async function destroyDevice(context: CommandContext, caller: LiveToken<SessionRecord>, id: string) {
+  const { token, account } = caller;
+  const target = await credentialOfDevice(context, account, id);
+  const kill = () => context.store.killDevice({ uid: account.uid, id }, { deadAt: context.now() });
+  const hasOtherDevice = token.deviceId !== null && token.deviceId !== id;
+  if (target === undefined || (hasOtherDevice && holderOf(target) === holderOf(token))) return kill();
+  // Revoke the holder's other credentials first. Once the device is deleted, a retry could not find them.
+  await revokeRelated(context, caller, target);
+  const outcome = await kill();
+  await signOut(context, caller, target);
+  return outcome;
+}
+
+/**
+ * Whether the device belongs to a holder that the caller descends from. If the caller took the device over, removing it
+ * would no longer sign that holder out.
+ */
+async function belongsToAncestor(
+  context: CommandContext,
+  { token, account }: LiveToken<SessionRecord>,
+  id: string | undefined,
+): Promise<boolean> {
+  const ancestors = holdersOf(token).slice(0, -1);
+  if (id === undefined || id === token.deviceId || ancestors.length === 0) return false;
+  const current = await credentialOfDevice(context, account, id);
+  return current !== undefined && ancestors.includes(holderOf(current));
+}
+
+async function credentialOfDevice(
+  { store }: CommandContext,
+  account: AccountRecord,
+  id: string,
+): Promise<SessionRecord | undefined> {
+  return (await store.devicesOf(account)).find(({ device }) => device.id === id)?.session;
+}
+
+interface DeviceOnSession {
+  readonly uid: string;
+  readonly sessionStoredId: string;
+}
+
+async function putDevice(
+  { store, now, random }: CommandContext,
+  { uid, sessionStoredId, device }: DeviceOnSession & { device: DeviceDescription },
+): Promise<CommandOutcome<'putDevice'>> {
+  const { id, ...fields } = device;
+  if (id !== undefined) {
+    const updated = await store.updateDevice({ uid, id, sessionStoredId, ...normalizeFields(fields) });
+    if (updated.outcome === 'dead-session') return { outcome: 'invalid-token' };
+    return updated.outcome === 'updated' ? { outcome: 'updated', id } : updated;
+  }
+  const createdAt = now();
+  const fresh = { uid, id: random(DEVICE_ID_BYTES).toString('hex'), sessionStoredId, createdAt };
+  const none = { pushCallback: null, pushPublicKey: null, pushAuthKey: null, availableCommands: null };
+  const { name = '', type = '', ...optional } = fields;
+  const registered = await store.registerDevice({ ...fresh, name, type, ...none, ...normalizeFields(optional) });
+  if (registered.outcome === 'dead-session') return { outcome: 'invalid-token' };
+  return registered.outcome === 'registered' ? { outcome: 'registered', id: fresh.id, createdAt } : registered;
+}
+
+/** Drops undefined fields and converts empty push fields to null. */
+function normalizeFields<Given extends Record<string, string | undefined>>(
+  device: Given,
+): { [Name in keyof Given]: Given[Name] } {
+  const entries = Object.entries(device)
+    .filter(([, value]) => value !== undefined)
+    .map(([name, value]) => [name, name.startsWith('push') && value === '' ? null : value]);
+  return Object.fromEntries(entries);
+}
+
+/**
+ * Registers or updates the device sent with a sign-up or login. Failures are only logged, because the session is valid
+ * without a device.
+ */
+export async function tryPutDevice(
+  context: CommandContext,
+  { device, ...owner }: DeviceOnSession & { device: DeviceDescription | undefined },
+): Promise<string | undefined> {
+  if (device === undefined) return undefined;
+  try {
+    const put = await putDevice(context, { ...owner, device });
+    if (put.outcome === 'registered' || put.outcome === 'updated') return put.id;
+    context.log.warn({ outcome: put.outcome, uid: owner.uid }, 'failed to store the device of a new session');
+  } catch (error) {
+    context.log.warn({ err: error, uid: owner.uid }, 'failed to store the device of a new session');
+  }
+  return undefined;
+}

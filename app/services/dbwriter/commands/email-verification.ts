@@ -1,0 +1,107 @@
+/** Commands that verify an email address and that lock or unlock an account. */
+
+import { isContested } from '../../../domain/accounts/sign-up-marks.ts';
+import type { AccountWriter } from '../../../storage/commands/table.ts';
+import type { Requester } from '../../../storage/ports.ts';
+import type { SealedAccountRecord } from '../../../storage/records.ts';
+import { verifiedEvent } from './account-events.ts';
+import { authenticatePassword, lockAccount, openCode, sameCode, sealedAccount } from './account-secrets.ts';
+import { type CommandContext, tryPostMail } from './context.ts';
+import { authenticateSession } from './proofs.ts';
+
+const UID = /^[0-9a-f]{32}$/;
+
+type VerificationCommands = Pick<
+  AccountWriter,
+  'verifyEmail' | 'resendVerifyCode' | 'lockAccount' | 'sendUnlockCode' | 'unlockAccount'
+>;
+
+export function createEmailVerification(context: CommandContext): VerificationCommands {
+  const { store, keyring, now } = context;
+
+  const find = async (uid: string, requester: Requester): Promise<SealedAccountRecord | undefined> =>
+    UID.test(uid) ? store.sealedAccountByUid(uid, requester) : undefined;
+
+  const unlockCodeOf = ({ uid, lockedAt, sealedUnlockCode }: SealedAccountRecord): string | undefined =>
+    lockedAt === null || sealedUnlockCode === null
+      ? undefined
+      : openCode(sealedUnlockCode, `unlock-code:${uid}`, keyring);
+
+  /**
+   * Finds a locked account. If the local row is unlocked or has a different code, it may be stale, so it is re-read
+   * from all regions.
+   */
+  const findLocked = async (
+    uid: string,
+    requester: Requester,
+    isWanted = (_unlockCode: string) => true,
+  ): Promise<SealedAccountRecord | undefined> => {
+    const account = await find(uid, requester);
+    const unlockCode = account === undefined ? undefined : unlockCodeOf(account);
+    if (account === undefined || (unlockCode !== undefined && isWanted(unlockCode))) return account;
+    return store.confirmedAccount(account, requester);
+  };
+
+  return {
+    verifyEmail: async ({ uid, code, proof, request }) => {
+      const account = await find(uid, request);
+      if (account === undefined) return { outcome: 'unknown-account' };
+      if (account.verified) return { outcome: 'already-verified' };
+      if (!sameCode(openCode(account.sealedEmailCode, `email-code:${uid}`, keyring), code))
+        return { outcome: 'wrong-code' };
+      if (isContested(account)) {
+        const auth = proof && (await authenticateSession(context, 'verifyEmail', { proof, request }));
+        if (auth?.account.uid !== uid) return { outcome: 'session-required', email: account.email };
+      }
+      const marked = await store.markVerified(account, { unlock: false, events: [verifiedEvent(account, now())] });
+      if (marked === 'verified') {
+        const acceptLanguage = request.acceptLanguage ?? account.locale ?? undefined;
+        const mail = { kind: 'email-verified', to: account.email, context: { acceptLanguage } } as const;
+        await tryPostMail(context, mail, { account });
+      }
+      return { outcome: marked };
+    },
+
+    resendVerifyCode: async ({ proof, mail, request }) => {
+      const auth = await authenticateSession(context, 'resendVerifyCode', { proof, request });
+      if (auth === undefined) return { outcome: 'invalid-token' };
+      const account = await sealedAccount(context, auth.account, request);
+      if (account === undefined) return { outcome: 'invalid-token' };
+      if (account.verified) return { outcome: 'done' };
+      const { uid, email, sealedEmailCode } = account;
+      const code = openCode(sealedEmailCode, `email-code:${uid}`, keyring);
+      const mailContext = { ...mail, acceptLanguage: request.acceptLanguage ?? undefined };
+      const verify = { kind: 'verify-email', to: email, uid, code, context: mailContext } as const;
+      return { outcome: (await tryPostMail(context, verify, { account })) ? 'done' : 'mail-unavailable' };
+    },
+
+    lockAccount: async (input) => {
+      if (!context.development) return { outcome: 'not-in-production' };
+      const auth = await authenticatePassword(context, input);
+      if (auth.outcome !== 'right') return auth;
+      const { outcome } = await lockAccount(context, auth.account);
+      return { outcome: outcome === 'unknown-account' ? outcome : 'locked' };
+    },
+
+    sendUnlockCode: async ({ uid, mail, request }) => {
+      const account = await findLocked(uid, request);
+      if (account === undefined) return { outcome: 'unknown-account' };
+      const code = unlockCodeOf(account);
+      if (code === undefined) return { outcome: 'not-locked' };
+      const mailContext = { ...mail, acceptLanguage: request.acceptLanguage ?? undefined };
+      const unlock = { kind: 'unlock-account', to: account.email, uid, code, context: mailContext } as const;
+      return { outcome: (await tryPostMail(context, unlock, { account })) ? 'sent' : 'mail-unavailable' };
+    },
+
+    unlockAccount: async ({ uid, code, request }) => {
+      const account = await findLocked(uid, request, (unlockCode) => sameCode(unlockCode, code));
+      if (account === undefined) return { outcome: 'unknown-account' };
+      const unlockCode = unlockCodeOf(account);
+      if (unlockCode === undefined) return { outcome: 'not-locked' };
+      if (!sameCode(unlockCode, code)) return { outcome: 'wrong-code' };
+      await context.limits.recordRecovery({ clientAddress: request.clientAddress, email: account.email });
+      await store.unlockAccount(account);
+      return { outcome: 'unlocked' };
+    },
+  };
+}

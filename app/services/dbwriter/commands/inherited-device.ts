@@ -1,0 +1,65 @@
+/**
+ * Keeps a phone's device across a password change on that phone. The change revokes the refresh token that the device belongs to, and the phone
+ * does not register again. So the new session inherits the device, and passes it on to the refresh token that the phone requests next.
+ */
+
+import { storedTokenId } from '../../../domain/accounts/sealing.ts';
+import { holderOf } from '../../../domain/oauth/holders.ts';
+import { SYNC_SCOPES } from '../../../domain/oauth/scopes.ts';
+import { liveSession } from '../../../storage/live-tokens.ts';
+import type { Requester } from '../../../storage/ports.ts';
+import type { AccountRecord, DeviceRecord, SessionRecord } from '../../../storage/records.ts';
+import type { CommandContext } from './context.ts';
+import { issueSession } from './new-tokens.ts';
+
+/** The `origin` of a session that inherited a device. */
+const PASSWORD_CHANGE = 'password-change';
+
+/**
+ * The device that the holder of a session has registered with a refresh token. Must be read before the password is set.
+ * Desktop Firefox registers with the session itself, and does so again after the change.
+ */
+export async function deviceToInherit(
+  { store, now, sessionIdleMs }: CommandContext,
+  account: AccountRecord,
+  { sessionTokenId, request }: { readonly sessionTokenId?: string | undefined; readonly request: Requester },
+): Promise<DeviceRecord | undefined> {
+  if (sessionTokenId === undefined) return undefined;
+  const found = await store.sessionWithAccount(storedTokenId(sessionTokenId), request);
+  const live = liveSession(found, { now: now(), idleMsMax: sessionIdleMs });
+  if (live?.account.uid !== account.uid) return undefined;
+  // Only the holder's oldest device: an attacker with a copy of the session may have registered a further one.
+  const first = (await store.devicesOf(account)).find(({ session }) => holderOf(session) === holderOf(live.token));
+  if (first === undefined) return undefined;
+  return first.session.clientId !== null || first.session.origin === PASSWORD_CHANGE ? first.device : undefined;
+}
+
+/** Creates the session that follows a password change. A failure to register the device is only logged: the password is set by now. */
+export async function openSessionWithDevice(
+  context: CommandContext,
+  device: DeviceRecord | undefined,
+  options: Parameters<typeof issueSession>[1],
+): ReturnType<typeof issueSession> {
+  if (device === undefined) return issueSession(context, options);
+  const opened = await issueSession(context, { ...options, origin: PASSWORD_CHANGE });
+  const warn = (cause: object) =>
+    context.log.warn({ ...cause, uid: device.uid }, 'a device was not kept across a password change');
+  try {
+    const { outcome } = await context.store.registerDevice({ ...device, sessionStoredId: opened.storedId });
+    if (outcome !== 'registered') warn({ outcome });
+  } catch (error) {
+    warn({ err: error });
+  }
+  return opened;
+}
+
+/** Moves the device that a session inherited to a refresh token for Sync that the session has issued. */
+export async function moveInheritedDevice(
+  { store }: CommandContext,
+  { uid, origin, deviceId }: SessionRecord,
+  { storedId, scope }: { readonly storedId: string; readonly scope: string },
+): Promise<void> {
+  const isForSync = scope.split(' ').some((one) => SYNC_SCOPES.includes(one));
+  if (origin === PASSWORD_CHANGE && deviceId !== null && isForSync)
+    await store.updateDevice({ uid, id: deviceId, sessionStoredId: storedId });
+}

@@ -1,0 +1,202 @@
+/** Issues tokens. The token is returned to the client, and a record derived from it is stored. */
+
+import type { Hex } from '../../../domain/accounts/hex.ts';
+import { makeKeyBundle, xorBytes } from '../../../domain/accounts/key-bundle.ts';
+import { FORGOT_CODE_TRIES } from '../../../domain/accounts/lifetimes.ts';
+import {
+  openWithKeyring,
+  type SealingKeyring,
+  sealHawkKey,
+  sealWithKeyring,
+  storedTokenId,
+} from '../../../domain/accounts/sealing.ts';
+import { deriveToken, TOKEN_BYTES } from '../../../domain/accounts/tokens.ts';
+import type { StoredGrant } from '../../../domain/oauth/authorization-code.ts';
+import type { RequestContext } from '../../../storage/commands/values.ts';
+import type { AccountEvent, AccountRecord, OneTimeTokenRecord, SessionRecord } from '../../../storage/records.ts';
+import { type AccountSecrets, CODE_BYTES } from './account-secrets.ts';
+import type { CommandContext } from './context.ts';
+
+type TokenOwner = Pick<AccountRecord, 'uid' | 'generation' | 'normalizedEmail'>;
+
+/** Identifies the session or authorization code that a credential was issued from. */
+type Provenance = Pick<SessionRecord, 'lineage' | 'origin'>;
+
+interface NewSessionOptions extends Provenance {
+  readonly account: TokenOwner;
+  readonly request: RequestContext;
+  readonly events: readonly AccountEvent[];
+  /** The contents of the key bundle, if the client requested keys. */
+  readonly keys?: { readonly secrets: AccountSecrets; readonly wrapwrapKey: Hex } | undefined;
+  /** When the password was entered, in ms. Defaults to now. */
+  readonly createdAt?: number | undefined;
+}
+
+/** Creates a session, plus a key fetch token if requested. The tokens themselves are never stored. */
+export async function issueSession(
+  context: CommandContext,
+  { account, request, events, keys, createdAt, lineage, origin }: NewSessionOptions,
+) {
+  const authenticatedAt = createdAt ?? context.now();
+  const { token, tokenId, sealedHawkKey } = makeToken(context, 'sessionToken');
+  const storedId = storedTokenId(tokenId);
+  const keyFetchToken = keys === undefined ? undefined : await issueKeyFetchToken(context, account, keys);
+  const holder = { storedId, sealedHawkKey, createdAt: authenticatedAt, clientId: null, scope: null, lineage, origin };
+  await storeCredential(context, account, { holder, request, events });
+  return {
+    storedId,
+    shown: {
+      sessionToken: token,
+      authAt: Math.floor(authenticatedAt / 1000),
+      ...(keyFetchToken === undefined ? {} : { keyFetchToken }),
+    },
+  };
+}
+
+interface NewRefreshTokenOptions extends Provenance {
+  readonly clientId: string;
+  readonly scope: string;
+  readonly request: RequestContext;
+  /** @default a random one */
+  readonly token?: Hex | undefined;
+}
+
+/** Creates and stores a refresh token. */
+export async function issueRefreshToken(
+  context: CommandContext,
+  account: TokenOwner,
+  { request, token: given, ...client }: NewRefreshTokenOptions,
+): Promise<{ readonly token: Hex; readonly storedId: Hex }> {
+  const { token, tokenId } = makeToken(context, 'refreshToken', given);
+  // Older releases read a refresh token row as a session, so give it a random Hawk key that is never disclosed.
+  const sealedHawkKey = sealHawkKey(context.random(TOKEN_BYTES), tokenId);
+  const holder = { storedId: storedTokenId(tokenId), sealedHawkKey, createdAt: context.now(), ...client };
+  await storeCredential(context, account, { holder, request, events: [] });
+  return { token, storedId: holder.storedId };
+}
+
+type NewCredential = Pick<SessionRecord, 'storedId' | 'sealedHawkKey' | 'createdAt' | 'clientId' | 'scope'> &
+  Provenance;
+
+/** Stores a new session or refresh token. */
+async function storeCredential(
+  { store, now }: CommandContext,
+  { uid, generation, normalizedEmail }: TokenOwner,
+  { holder, request, events }: Pick<NewSessionOptions, 'request' | 'events'> & { readonly holder: NewCredential },
+): Promise<void> {
+  const unset = { syncedAt: null, deviceId: null, deadAt: null };
+  const initial = { uid, generation, lastAccessAt: now(), userAgent: request.userAgent, ...unset };
+  await store.createSession({ ...holder, ...initial }, { normalizedEmail, events });
+}
+
+/** Creates an OAuth authorization code for a grant. @returns the code in hex */
+export function issueAuthorizationCode(context: TokenDeps, account: TokenOwner, grant: StoredGrant): Promise<Hex> {
+  return issueOneTimeToken(context, account, { kind: 'authorizationCode', payload: JSON.stringify(grant) });
+}
+
+type TokenDeps = Pick<CommandContext, 'store' | 'now' | 'random'>;
+
+/** Creates a key fetch token and a key bundle that only this token can decrypt. @returns the token in hex */
+export async function issueKeyFetchToken(
+  context: TokenDeps,
+  account: TokenOwner,
+  { secrets, wrapwrapKey }: { secrets: AccountSecrets; wrapwrapKey: Hex },
+): Promise<Hex> {
+  const { token, tokenId, sealedHawkKey, bundleKey } = makeToken(context, 'keyFetchToken');
+  const wrapKb = xorBytes(secrets.wrapWrapKb, Buffer.from(wrapwrapKey, 'hex'));
+  const payload = makeKeyBundle({ bundleKey, kA: secrets.kA, wrapKb }).toString('hex');
+  await context.store.createOneTimeToken(
+    oneTimeToken(context, account, { kind: 'keyFetchToken', tokenId, sealedHawkKey, payload, triesLeft: 0 }),
+    account,
+  );
+  return token;
+}
+
+/** Creates a token that authorizes one password change or reset. @returns the token in hex */
+export function issuePasswordSetToken(
+  context: TokenDeps,
+  account: TokenOwner,
+  { kind, typedEmail = null }: { kind: 'passwordChangeToken' | 'accountResetToken'; typedEmail?: string | null },
+): Promise<Hex> {
+  return issueOneTimeToken(context, account, { kind, payload: typedEmail });
+}
+
+async function issueOneTimeToken(
+  context: TokenDeps,
+  account: TokenOwner,
+  { kind, payload }: Pick<OneTimeTokenRecord, 'kind' | 'payload'>,
+): Promise<Hex> {
+  const { token, tokenId, sealedHawkKey } = makeToken(context, kind);
+  await context.store.createOneTimeToken(
+    oneTimeToken(context, account, { kind, tokenId, sealedHawkKey, payload, triesLeft: 0 }),
+    account,
+  );
+  return token;
+}
+
+/**
+ * Creates a password forgot token and its emailed code. Both are stored encrypted, because a resent link needs both.
+ * The address is also stored as typed, since the user will probably type it the same way again.
+ * @returns the token and code in hex
+ */
+export async function issueForgotToken(
+  context: CommandContext,
+  account: TokenOwner,
+  typedEmail: string,
+): Promise<{ token: Hex; code: Hex; createdAt: number }> {
+  const { keyring, random } = context;
+  const { token, tokenId, sealedHawkKey } = makeToken(context, 'passwordForgotToken');
+  const code = random(CODE_BYTES).toString('hex');
+  const purpose = forgotContext(storedTokenId(tokenId));
+  const sealed = sealWithKeyring(Buffer.from(token + code, 'hex'), { keyring, random, context: purpose });
+  const payload = `${sealed}.${Buffer.from(typedEmail).toString('hex')}`;
+  const record = oneTimeToken(context, account, {
+    kind: 'passwordForgotToken',
+    tokenId,
+    sealedHawkKey,
+    payload,
+    triesLeft: FORGOT_CODE_TRIES,
+  });
+  await context.store.createOneTimeToken(record, account);
+  return { token, code, createdAt: record.createdAt };
+}
+
+/**
+ * Decrypts the token and code that {@link issueForgotToken} stored, and returns them in hex with the typed address.
+ * @throws SealBroken
+ */
+export function decryptForgotPayload(
+  { payload, storedId }: OneTimeTokenRecord,
+  keyring: SealingKeyring,
+): { token: Hex; code: Hex; typedEmail: string | null } {
+  const [keyId = '', sealed = '', typed = ''] = (payload ?? '').split('.');
+  const bytes = openWithKeyring(`${keyId}.${sealed}`, { keyring, context: forgotContext(storedId) });
+  return {
+    token: bytes.toString('hex', 0, TOKEN_BYTES),
+    code: bytes.toString('hex', TOKEN_BYTES),
+    // Older releases neither write nor read the address.
+    typedEmail: Buffer.from(typed, 'hex').toString() || null,
+  };
+}
+
+function forgotContext(storedId: Hex): string {
+  return `forgotten:${storedId}`;
+}
+
+function makeToken({ random }: Pick<CommandContext, 'random'>, kind: Parameters<typeof deriveToken>[0], given?: Hex) {
+  const token = given === undefined ? random(TOKEN_BYTES) : Buffer.from(given, 'hex');
+  const { tokenId, hawkKey, bundleKey } = deriveToken(kind, token);
+  const id = tokenId.toString('hex');
+  return { token: token.toString('hex'), tokenId: id, sealedHawkKey: sealHawkKey(hawkKey, id), bundleKey };
+}
+
+function oneTimeToken(
+  { now }: Pick<CommandContext, 'now'>,
+  { uid, generation }: TokenOwner,
+  {
+    tokenId,
+    ...token
+  }: Pick<OneTimeTokenRecord, 'kind' | 'sealedHawkKey' | 'payload' | 'triesLeft'> & { tokenId: Hex },
+): OneTimeTokenRecord {
+  return { ...token, storedId: storedTokenId(tokenId), uid, generation, createdAt: now(), deadAt: null };
+}

@@ -1,0 +1,106 @@
+/** Commands for the forgot-password flow: email a code, then exchange it for an account reset token. */
+
+import type { Hex } from '../../../domain/accounts/hex.ts';
+import { FORGOT_CODE_TRIES, TOKEN_LIFETIME_MS, ttlSeconds } from '../../../domain/accounts/lifetimes.ts';
+import { isContested } from '../../../domain/accounts/sign-up-marks.ts';
+import { findAccountByAddress } from '../../../storage/account-lookup.ts';
+import type { AccountWriter, CommandInput } from '../../../storage/commands/table.ts';
+import type { Requester } from '../../../storage/ports.ts';
+import type { AccountRecord } from '../../../storage/records.ts';
+import { auditAccount } from '../command-audit.ts';
+import { verificationEvents } from './account-events.ts';
+import { sameCode, sealedAccount } from './account-secrets.ts';
+import { type CommandContext, tryPostMail } from './context.ts';
+import { decryptForgotPayload, issueForgotToken, issuePasswordSetToken } from './new-tokens.ts';
+import { authenticateOneTimeToken } from './proofs.ts';
+
+const KIND = 'passwordForgotToken';
+/**
+ * An older link is replaced instead of resent. Otherwise an attacker could exhaust the user's email quota with links
+ * that are about to expire.
+ */
+const MAX_RESEND_AGE_MS = TOKEN_LIFETIME_MS[KIND] / 2;
+
+type MailRequest = Pick<CommandInput<'sendForgotCode'>, 'mail' | 'request'>;
+type ForgotCommands = Pick<AccountWriter, 'sendForgotCode' | 'resendForgotCode' | 'verifyForgotCode'>;
+
+export function createPasswordForgot(context: CommandContext): ForgotCommands {
+  const { store, keyring, now } = context;
+
+  /** @returns false if the email could not be queued */
+  const mailCode = (
+    account: AccountRecord,
+    { token, code, createdAt, mail, request }: { token: Hex; code: Hex; createdAt: number } & MailRequest,
+  ): Promise<boolean> => {
+    const mailContext = { ...mail, acceptLanguage: request.acceptLanguage ?? undefined };
+    const reset = { kind: 'reset-password', to: account.email, token, code, context: mailContext } as const;
+    return tryPostMail(context, reset, { account, goodUntil: createdAt + TOKEN_LIFETIME_MS[KIND] });
+  };
+
+  /**
+   * Skips a contested account, which may have an attacker's password until the reset itself verifies it. @returns false
+   * if the account no longer exists
+   */
+  const verifyAndUnlock = async (account: AccountRecord, requester: Requester): Promise<boolean> => {
+    const sealed = await sealedAccount(context, account, requester);
+    if (sealed === undefined) return false;
+    if (isContested(sealed)) return true;
+    const events = verificationEvents(account, now());
+    return (await store.markVerified(account, { unlock: true, events })) !== 'unknown-account';
+  };
+
+  return {
+    sendForgotCode: async ({ email, mail, request }) => {
+      const account = await findAccountByAddress(store, email, request);
+      if (account === undefined) return { outcome: 'unknown-account' };
+      auditAccount(account.uid);
+      const { token, code, createdAt } = await issueForgotToken(context, account, email);
+      if (!(await mailCode(account, { token, code, createdAt, mail, request }))) return { outcome: 'mail-unavailable' };
+      const ttl = ttlSeconds(KIND, { createdAt }, now());
+      return { outcome: 'sent', passwordForgotToken: token, ttlSeconds: ttl, tries: FORGOT_CODE_TRIES };
+    },
+
+    resendForgotCode: async ({ proof, mail, request }) => {
+      const auth = await authenticateOneTimeToken(context, 'resendForgotCode', { kind: KIND, proof, request });
+      if (auth === undefined) return { outcome: 'invalid-token' };
+      const { account } = auth;
+      const stored = { ...auth.token, ...decryptForgotPayload(auth.token, keyring) };
+      const isOld = now() - stored.createdAt > MAX_RESEND_AGE_MS;
+      const { token, code, createdAt } = isOld
+        ? await issueForgotToken(context, account, stored.typedEmail ?? account.email)
+        : stored;
+      if (!(await mailCode(account, { token, code, createdAt, mail, request }))) return { outcome: 'mail-unavailable' };
+      const ttl = ttlSeconds(KIND, { createdAt }, now());
+      const tries = isOld ? FORGOT_CODE_TRIES : stored.triesLeft;
+      return { outcome: 'sent', passwordForgotToken: token, ttlSeconds: ttl, tries };
+    },
+
+    verifyForgotCode: async ({ proof, code, request }) => {
+      const auth = await authenticateOneTimeToken(context, 'verifyForgotCode', { kind: KIND, proof, request });
+      if (auth === undefined) return { outcome: 'invalid-token' };
+      const { token, account } = auth;
+      const deadAt = now();
+      const forgotten = decryptForgotPayload(token, keyring);
+      if (!sameCode(forgotten.code, code)) {
+        const spent = await store.spendTry(token.storedId);
+        if (spent === undefined) return { outcome: 'invalid-token' };
+        return { outcome: 'wrong-code', tries: spent.triesLeft, ttlSeconds: ttlSeconds(KIND, token, deadAt) };
+      }
+      // Consume the token last. Unlocking fails during a partition between regions, and the user then needs the token
+      // to retry.
+      if (!(await verifyAndUnlock(account, request))) return { outcome: 'invalid-token' };
+      if (!(await store.takeOneTimeToken(KIND, token.storedId, { deadAt }))) return { outcome: 'invalid-token' };
+      const accountResetToken = await issuePasswordSetToken(context, account, {
+        kind: 'accountResetToken',
+        typedEmail: forgotten.typedEmail,
+      });
+      const acceptLanguage = request.acceptLanguage ?? account.locale ?? undefined;
+      await tryPostMail(
+        context,
+        { kind: 'password-reset', to: account.email, context: { acceptLanguage } },
+        { account },
+      );
+      return { outcome: 'verified', accountResetToken };
+    },
+  };
+}

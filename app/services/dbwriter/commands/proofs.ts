@@ -1,0 +1,137 @@
+/**
+ * Authenticates commands with the client's original signed request (the "proof"). A service can act for a client only
+ * by forwarding such a request.
+ */
+
+import { openHawkKey, SealBroken, storedTokenId } from '../../../domain/accounts/sealing.ts';
+import { refreshTokenInHeader } from '../../../domain/accounts/tokens.ts';
+import { parseHawkHeader } from '../../../platform/hawk/header.ts';
+import { portOf, verifyHawkMac } from '../../../platform/hawk/mac.ts';
+import { pathPrefixOf } from '../../../platform/path-prefix.ts';
+import type { CommandName } from '../../../storage/commands/table.ts';
+import type { HawkProof } from '../../../storage/commands/values.ts';
+import {
+  type LiveToken,
+  liveDeviceToken,
+  liveOneTimeToken,
+  liveRefreshToken,
+  liveSession,
+} from '../../../storage/live-tokens.ts';
+import type { Requester } from '../../../storage/ports.ts';
+import type { OneTimeTokenKind, OneTimeTokenRecord, SessionRecord } from '../../../storage/records.ts';
+import { auditAccount } from '../command-audit.ts';
+import type { CommandContext } from './context.ts';
+
+const HAWK_ID = /^[0-9a-f]{64}$/;
+
+interface CommandRoute {
+  readonly method: 'GET' | 'POST';
+  readonly path: string;
+  /** An alternative path for the same route. */
+  readonly alias?: string;
+  /** The route also accepts a refresh token. */
+  readonly takesRefreshToken?: true;
+}
+
+/** The route that authorizes each command. A request signed for any other route is rejected. */
+const COMMAND_ROUTES = {
+  verifyEmail: { method: 'POST', path: '/v1/recovery_email/verify_code' },
+  resendVerifyCode: { method: 'POST', path: '/v1/recovery_email/resend_code' },
+  destroySession: { method: 'POST', path: '/v1/session/destroy' },
+  putDevice: { method: 'POST', path: '/v1/account/device', takesRefreshToken: true },
+  destroyDevice: { method: 'POST', path: '/v1/account/device/destroy', takesRefreshToken: true },
+  sendDeviceCommand: { method: 'POST', path: '/v1/account/devices/invoke_command', takesRefreshToken: true },
+  takeDeviceCommands: { method: 'GET', path: '/v1/account/device/commands', takesRefreshToken: true },
+  endSession: { method: 'POST', path: '/v1/account/attached_client/destroy' },
+  endOtherSessions: { method: 'POST', path: '/v1/account/attached_client/destroy_others' },
+  createAuthorizationCode: { method: 'POST', path: '/v1/oauth/authorization', alias: '/v1/authorization' },
+  createRefreshToken: { method: 'POST', path: '/v1/oauth/token', alias: '/v1/token' },
+  finishPasswordChange: { method: 'POST', path: '/v1/password/change/finish' },
+  resendForgotCode: { method: 'POST', path: '/v1/password/forgot/resend_code' },
+  verifyForgotCode: { method: 'POST', path: '/v1/password/forgot/verify_code' },
+  resetAccount: { method: 'POST', path: '/v1/account/reset' },
+  fetchKeys: { method: 'GET', path: '/v1/account/keys' },
+  measureSyncData: { method: 'GET', path: '/v1/account/sync_data' },
+} as const satisfies Partial<Record<CommandName, CommandRoute>>;
+type AuthenticatedCommand = keyof typeof COMMAND_ROUTES;
+
+/** A client's signed request and its source IP address. */
+interface SignedRequest {
+  readonly proof: HawkProof;
+  readonly request: Requester;
+}
+
+/**
+ * Returns the valid session that signed a request.
+ * @param command the command to authorize. `touchSession` accepts a request for any route.
+ * @returns undefined if the signature is malformed, invalid or for another route, or if the session is expired or
+ * revoked.
+ */
+export async function authenticateSession(
+  context: CommandContext,
+  command: AuthenticatedCommand | 'touchSession',
+  { proof, request }: SignedRequest,
+): Promise<LiveToken<SessionRecord> | undefined> {
+  const { store, now, sessionIdleMs } = context;
+  const bearer = refreshTokenInHeader(proof.authorization);
+  if (bearer !== undefined) {
+    if (command !== 'touchSession' && !matchesCommandRoute(context, { command, proof, isRefreshToken: true }))
+      return undefined;
+    const found = await store.sessionWithAccount(bearer, request);
+    if (found !== undefined) auditAccount(found.token.uid);
+    const validate = command === 'touchSession' ? liveRefreshToken : liveDeviceToken;
+    return validate(found, { now: now(), idleMsMax: sessionIdleMs });
+  }
+  return authenticateHawk(context, command, proof, async (storedId) =>
+    liveSession(await store.sessionWithAccount(storedId, request), { now: now(), idleMsMax: sessionIdleMs }),
+  );
+}
+
+function matchesCommandRoute(
+  { publicUrl }: CommandContext,
+  { command, proof, isRefreshToken }: { command: AuthenticatedCommand; proof: HawkProof; isRefreshToken: boolean },
+): boolean {
+  const route: CommandRoute = COMMAND_ROUTES[command];
+  const prefix = pathPrefixOf(publicUrl);
+  const [path] = proof.path.split('?', 1);
+  const isPath = path === prefix + route.path || (route.alias !== undefined && path === prefix + route.alias);
+  return isPath && proof.method === route.method && (!isRefreshToken || route.takesRefreshToken === true);
+}
+
+/** Like {@link authenticateSession}, for one-time tokens. */
+export async function authenticateOneTimeToken(
+  context: CommandContext,
+  command: AuthenticatedCommand,
+  { kind, proof, request }: SignedRequest & { kind: OneTimeTokenKind },
+): Promise<(LiveToken<OneTimeTokenRecord> & { tokenId: string }) | undefined> {
+  const { store, now } = context;
+  return authenticateHawk(context, command, proof, async (storedId) =>
+    liveOneTimeToken(await store.oneTimeTokenWithAccount(kind, storedId, request), { now: now() }),
+  );
+}
+
+async function authenticateHawk<Live extends { token: { uid: string; sealedHawkKey: string } }>(
+  context: CommandContext,
+  command: AuthenticatedCommand | 'touchSession',
+  proof: HawkProof,
+  find: (storedId: string) => Promise<Live | undefined>,
+): Promise<(Live & { tokenId: string }) | undefined> {
+  const { authorization, method, path } = proof;
+  const header = parseHawkHeader(authorization);
+  const tokenId = header?.id.toLowerCase();
+  if (header === undefined || tokenId === undefined || !HAWK_ID.test(tokenId)) return undefined;
+  if (command !== 'touchSession' && !matchesCommandRoute(context, { command, proof, isRefreshToken: false }))
+    return undefined;
+  const found = await find(storedTokenId(tokenId));
+  if (found === undefined) return undefined;
+  auditAccount(found.token.uid);
+  const url = new URL(context.publicUrl);
+  const request = { method, resource: path, host: url.hostname, port: portOf(url) };
+  try {
+    const key = openHawkKey(found.token.sealedHawkKey, tokenId);
+    return verifyHawkMac(key, header, request) ? { ...found, tokenId } : undefined;
+  } catch (error) {
+    if (error instanceof SealBroken) return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,73 @@
+/**
+ * Learns which spelling of an email address salts the password. Clients salt with the address as typed, which no
+ * request reliably reports. The service records the spelling of a successful sign-in and returns it as a hint to
+ * clients that use another.
+ */
+
+import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
+import { likelySpellings } from '../../../domain/accounts/spellings.ts';
+import { StoreUnavailable } from '../../../storage/errors.ts';
+import type { Requester } from '../../../storage/ports.ts';
+import type { SealedAccountRecord } from '../../../storage/records.ts';
+import type { CommandContext } from './context.ts';
+
+interface SignInAttempt {
+  /** Undefined if the request came from an older webhead. */
+  readonly typedEmail?: string | undefined;
+  readonly request: Requester;
+}
+
+/** Returns the typed address if it normalizes to the account's address. */
+export function spellingOf(
+  { email }: Pick<SealedAccountRecord, 'email'>,
+  { typedEmail }: Pick<SignInAttempt, 'typedEmail'>,
+) {
+  const matches = typedEmail !== undefined && normalizeEmail(typedEmail) === normalizeEmail(email);
+  return matches ? typedEmail : undefined;
+}
+
+/**
+ * Records the spelling used with a correct password. If the client was following a hint, its preceding failure is no
+ * longer counted.
+ */
+export async function rememberSpelling(
+  { store, limits, log }: CommandContext,
+  account: SealedAccountRecord,
+  attempt: SignInAttempt,
+): Promise<void> {
+  const spelling = spellingOf(account, attempt);
+  if (spelling === undefined) return;
+  const { email, generation } = account;
+  const [likeliest, ...others] = likelySpellings(account);
+  if (spelling !== likeliest || others.length > 0)
+    // Not awaited, because during a partition between regions this would use the whole request timeout. The next
+    // sign-in retries.
+    store.rememberSpelling(account, { generation, spelling }).catch((error: unknown) => {
+      if (!(error instanceof StoreUnavailable)) log.error({ err: error }, 'failed to store the email spelling');
+    });
+  const { clientAddress } = attempt.request;
+  try {
+    if (await limits.takeSpellingHint({ clientAddress, spelling }))
+      await limits.forgiveFailure({ clientAddress, email });
+  } catch (error) {
+    // Accept a correct password even if the counters cannot be updated.
+    if (!(error instanceof StoreUnavailable)) throw error;
+  }
+}
+
+/** Returns the spelling that a client should try after a wrong password, or null if there is none. */
+export async function spellingToTry(
+  { limits }: CommandContext,
+  account: SealedAccountRecord,
+  attempt: SignInAttempt,
+): Promise<string | null> {
+  const typed = spellingOf(account, attempt);
+  const likely = likelySpellings(account);
+  const spelling = likely.find((one) => one !== typed);
+  if (typed === undefined || spelling === undefined) return null;
+  const { clientAddress } = attempt.request;
+  // With two candidate spellings, a client that follows every hint would otherwise alternate forever.
+  if (likely.includes(typed) && (await limits.takeSpellingHint({ clientAddress, spelling: typed }))) return null;
+  await limits.recordSpellingHint({ clientAddress, spelling });
+  return spelling;
+}

@@ -1,0 +1,26 @@
+/** Commands that measure and delete an account's Firefox Sync data. */
+
+import type { AccountWriter } from '../../../storage/commands/table.ts';
+import { authenticatePassword } from './account-secrets.ts';
+import type { CommandContext } from './context.ts';
+import { authenticateSession } from './proofs.ts';
+
+export function createSyncDataCommands(
+  context: CommandContext,
+): Pick<AccountWriter, 'measureSyncData' | 'deleteSyncData'> {
+  const { syncData } = context;
+  return {
+    measureSyncData: async (signed) => {
+      const auth = await authenticateSession(context, 'measureSyncData', signed);
+      if (auth === undefined) return { outcome: 'invalid-token' };
+      const collections = await syncData?.measure(auth.account.uid);
+      return collections === undefined ? { outcome: 'elsewhere' } : { outcome: 'measured', collections };
+    },
+    deleteSyncData: async (input) => {
+      const auth = await authenticatePassword(context, input);
+      if (auth.outcome !== 'right') return auth;
+      const isDeleted = await syncData?.delete(auth.account.uid);
+      return { outcome: isDeleted === true ? 'deleted' : 'elsewhere' };
+    },
+  };
+}

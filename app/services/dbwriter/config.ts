@@ -1,0 +1,157 @@
+/** The dbwriter's configuration schema. */
+
+import * as z from 'zod';
+import { isLoopback } from '../../platform/addresses.ts';
+import {
+  addressRanges,
+  checkTlsFiles,
+  createIssueReporter,
+  developmentOrProduction,
+  type Environment,
+  flag,
+  hostname,
+  httpUrl,
+  integerFrom,
+  mailAddress,
+  oneOf,
+  port,
+  type ReportIssue,
+  readConfig,
+  regionName,
+  secretReference,
+  serviceSettings,
+  sesConfigurationSet,
+} from '../../platform/config.ts';
+import { checkStore, sessionIdleMs, storeSettings } from '../../storage/settings.ts';
+
+const DAY_MS = 86_400_000;
+
+/** The CDK app renders settings from this schema, so a template cannot omit a setting or add an unknown one. */
+export const DBWRITER_SETTINGS = z
+  .strictObject({
+    DBWRITER_ENVIRONMENT: developmentOrProduction,
+    ...serviceSettings('DBWRITER'),
+    DBWRITER_URL: httpUrl.describe(
+      'URL that callers use for the dbwriters; request signatures cover its host and port',
+    ),
+    DBWRITER_REGION: regionName,
+    ...storeSettings('DBWRITER'),
+    DBWRITER_MIGRATE_AT_START: flag
+      .default(false)
+      .describe('run schema migrations at startup; otherwise an operator runs them once for all instances'),
+    DBWRITER_STORAGE_NODE_CAPACITY: integerFrom(1, 1_000_000_000)
+      .default(1_000_000)
+      .describe('user capacity of the storage node when it is first registered'),
+    DBWRITER_STORAGE_NODE: httpUrl
+      .optional()
+      .describe('sync-1.5 storage node to register at startup if it is not registered yet'),
+    DBWRITER_STORAGE_URL: httpUrl
+      .optional()
+      .describe('internal URL of the built-in storage service; unset if the storage node is external'),
+    DBWRITER_STORAGE_SECRET: secretReference.optional().describe('secret shared with the built-in storage service'),
+    DBWRITER_PUBLIC_URL: httpUrl.describe('public URL of the webheads; client request MACs cover its host and port'),
+    DBWRITER_SEALING_KEYRING_SECRET: secretReference,
+    DBWRITER_WEBHEAD_SECRET: secretReference.describe('secret shared with the webheads'),
+    DBWRITER_TOKENSERVER_SECRET: secretReference.describe('secret shared with the token servers'),
+    DBWRITER_OPERATOR_SECRET: secretReference.describe(
+      'secret shared with operators, who manage storage nodes and assignments',
+    ),
+    DBWRITER_WRITES_MAX: integerFrom(1, 4096)
+      .default(256)
+      .describe('maximum concurrent writes; further requests get 503'),
+    DBWRITER_MAIL_TRANSPORT: oneOf('smtp', 'ses'),
+    DBWRITER_MAIL_SENDER: mailAddress,
+    DBWRITER_SMTP_HOST: hostname.optional(),
+    DBWRITER_SMTP_PORT: port.optional(),
+    DBWRITER_SMTP_TLS: flag.optional().describe('require TLS'),
+    DBWRITER_SMTP_TLS_FIRST: flag.optional().describe('use implicit TLS, as on port 465'),
+    DBWRITER_SMTP_LOGIN_SECRET: secretReference
+      .optional()
+      .describe('SMTP username and password, if the server requires them'),
+    DBWRITER_SES_REGION: regionName.optional(),
+    DBWRITER_SES_CONFIGURATION_SET: sesConfigurationSet
+      .optional()
+      .describe("unset: the default of the sender's SES identity"),
+    DBWRITER_BOUNCE_QUEUE_URL: httpUrl
+      .optional()
+      .describe('SQS queue of SES bounces and complaints; if unset, they are not processed'),
+    DBWRITER_MAIL_CONTENT_URL: httpUrl.describe('base URL of the pages that emails link to'),
+    DBWRITER_MAIL_SYNC_URL: httpUrl.describe('URL where a newly verified user is sent to set up Sync'),
+    DBWRITER_EVENT_TOPIC_ARN: z
+      .string()
+      .regex(/^arn:aws:sns:[a-z0-9-]+:\d{12}:[\w-]+$/, { error: 'an SNS topic ARN' })
+      .optional()
+      .describe('SNS topic for account events; if unset, only services that share the store receive them'),
+    DBWRITER_JOURNAL: z
+      .string()
+      .regex(/^(file:\/.+|arn:aws:logs:[a-z0-9-]+:\d{12}:log-group:[\w./-]+)$/, {
+        error: 'a CloudWatch log group ARN, or file:/PATH',
+      })
+      .optional()
+      .describe(
+        'journal of deletions and password changes, which keeps a Cassandra restore from undoing them; disabled if unset',
+      ),
+    DBWRITER_LIMITS: flag.default(true).describe('enable rate limits'),
+    DBWRITER_RATE_LIMIT_EXEMPT: addressRanges
+      .default([])
+      .describe('client addresses and CIDR ranges to which the per-address rate limits do not apply'),
+    DBWRITER_LOCKOUT: flag.default(true).describe('lock an account after many wrong passwords'),
+    DBWRITER_RESEND_BLACKOUT_MS: integerFrom(0, DAY_MS)
+      .optional()
+      .describe('ignored: a repeated request always resends the email'),
+    DBWRITER_SESSION_IDLE_MS: sessionIdleMs,
+    DBWRITER_DEAD_ROWS_KEPT_MS: integerFrom(1000, 366 * DAY_MS)
+      .default(30 * DAY_MS)
+      .describe('retention of soft-deleted rows; must exceed the longest region outage plus its catch-up'),
+    DBWRITER_EVENTS_KEPT_MS: integerFrom(1000, 366 * DAY_MS)
+      .default(30 * DAY_MS)
+      .describe('retention of account events; must exceed the longest outage of a consumer'),
+  })
+  .check((payload) => {
+    const { value } = payload;
+    const need = createIssueReporter(payload);
+    checkStore('DBWRITER', value, need);
+    if (value.DBWRITER_STORE === 'cassandra' && value.DBWRITER_MIGRATE_AT_START)
+      need('DBWRITER_MIGRATE_AT_START', 'false with the cassandra store, where an operator runs migrations');
+    checkMail(value, need);
+    checkStorage(value, need);
+    checkTlsFiles('DBWRITER', value, need);
+    if (value.DBWRITER_ENVIRONMENT === 'production') checkProduction(value, need);
+  });
+
+export type DbwriterConfig = Readonly<z.infer<typeof DBWRITER_SETTINGS>>;
+
+function checkMail(value: DbwriterConfig, need: ReportIssue): void {
+  if (value.DBWRITER_MAIL_TRANSPORT === 'ses') {
+    if (value.DBWRITER_SES_REGION === undefined) need('DBWRITER_SES_REGION', 'is required by the ses transport');
+    return;
+  }
+  if (value.DBWRITER_SMTP_HOST === undefined) need('DBWRITER_SMTP_HOST', 'is required by the smtp transport');
+  if (value.DBWRITER_SMTP_PORT === undefined) need('DBWRITER_SMTP_PORT', 'is required by the smtp transport');
+  const isLocal = value.DBWRITER_SMTP_HOST !== undefined && isLoopback(value.DBWRITER_SMTP_HOST);
+  if (value.DBWRITER_SMTP_LOGIN_SECRET !== undefined && value.DBWRITER_SMTP_TLS !== true && !isLocal)
+    need('DBWRITER_SMTP_TLS', 'true when an SMTP password is set');
+  if (value.DBWRITER_SES_CONFIGURATION_SET !== undefined)
+    need('DBWRITER_SES_CONFIGURATION_SET', 'unset with the smtp transport');
+  if (value.DBWRITER_BOUNCE_QUEUE_URL !== undefined)
+    need('DBWRITER_BOUNCE_QUEUE_URL', 'unset unless the transport is ses');
+}
+
+function checkStorage(value: DbwriterConfig, need: ReportIssue): void {
+  const { DBWRITER_STORAGE_URL: url, DBWRITER_STORAGE_SECRET: secret } = value;
+  if ((url === undefined) !== (secret === undefined))
+    need('DBWRITER_STORAGE_URL', 'must be set together with DBWRITER_STORAGE_SECRET');
+}
+
+function checkProduction(value: DbwriterConfig, need: ReportIssue): void {
+  if (!value.DBWRITER_PUBLIC_URL.startsWith('https:')) need('DBWRITER_PUBLIC_URL', 'an https URL in production');
+  if (!value.DBWRITER_LIMITS) need('DBWRITER_LIMITS', 'true in production');
+}
+
+/**
+ * Reads the DBWRITER_* environment variables.
+ * @throws a single ConfigError that lists each invalid variable, its value and the allowed values.
+ */
+export function readDbwriterConfig(environment: Environment): DbwriterConfig {
+  return readConfig('DBWRITER_', DBWRITER_SETTINGS, environment);
+}

@@ -1,0 +1,151 @@
+/** Rate limits. Counters are kept in the store, so the limits apply across all processes in a region. */
+
+import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
+import { clientNetwork } from '../../../platform/addresses.ts';
+import { createSiteOf } from '../../../platform/client-sites.ts';
+import { findAccountByAddress } from '../../../storage/account-lookup.ts';
+import type { CommandInput, CommandOutcome } from '../../../storage/commands/table.ts';
+import type { AccountStore } from '../../../storage/ports.ts';
+import type { LimitRecord } from '../../../storage/records.ts';
+import { type CountersOptions, createCounters } from './counters.ts';
+import { createMailAllowances, type LimitedMail, type MailAllowance } from './mail-allowances.ts';
+import { createPasswordLimits, type PasswordLimits } from './password-limits.ts';
+import {
+  BAN_MS,
+  blockedSeconds,
+  countHit,
+  MAIL_OF_ACTION,
+  MANUAL_ACTION_RULE,
+  OWNER_ACTIONS,
+  PASSWORD_ACTIONS,
+  REPLACEMENT_RULE,
+  SITE_RULE_OF_ACTION,
+  STATUS_RULE,
+  UNVERIFIED_CHANGE_ACTIONS,
+  UNVERIFIED_CHANGE_RULE,
+} from './rules.ts';
+
+type LimitedRequest = CommandInput<'checkLimit'>;
+
+export interface Limits extends PasswordLimits {
+  /** Counts a request if its action is limited. @returns whether it may proceed */
+  check(request: LimitedRequest): Promise<CommandOutcome<'checkLimit'>>;
+  /** Counts a sign-up that replaces an unverified account. Returns `last` if the next one will be blocked. */
+  countReplacement(email: string): Promise<'allowed' | 'last' | 'blocked'>;
+  ban(target: CommandInput<'ban'>): Promise<void>;
+  /**
+   * Acquires a sending allowance for an email. Returns undefined if none is free, in which case the email must wait.
+   */
+  takeMailAllowance(mail: LimitedMail): Promise<MailAllowance | undefined>;
+}
+
+export interface LimitsOptions extends CountersOptions {
+  readonly store: Pick<AccountStore, 'changeLimit' | 'accountByEmail'>;
+  /** If false, nothing is counted or blocked. */
+  readonly enabled: boolean;
+  /** Whether repeated wrong passwords lock an account. */
+  readonly lockout: boolean;
+  /** Client addresses and CIDR ranges to which the per-address limits do not apply. @default none */
+  readonly exempt?: readonly string[];
+}
+
+/**
+ * Webheads cache `address` and `email` blocks until they expire, so a block that can be lifted early must use
+ * `address-and-email`.
+ */
+interface Block {
+  readonly scope: 'address' | 'email' | 'address-and-email';
+  readonly retryAfterSeconds: number;
+}
+
+export function createLimits(options: LimitsOptions): Limits {
+  const { store, now, enabled, lockout, exempt = [] } = options;
+  const counters = createCounters(options);
+  const { keyOf, read, change, hit } = counters;
+  const siteOf = createSiteOf(exempt);
+  const passwordLimits = createPasswordLimits({ counters, siteOf, now, enabled, lockout });
+  const mailAllowances = createMailAllowances({ counters, now });
+
+  const blockOf = async (scope: Block['scope'], record: Promise<LimitRecord | undefined>): Promise<Block> => ({
+    scope,
+    retryAfterSeconds: blockedSeconds(await record, now()),
+  });
+
+  function* addressBlocks({ action, clientAddress }: LimitedRequest): Generator<Promise<Block>> {
+    yield blockOf('address', read(keyOf('ban-address', clientAddress)));
+    const site = siteOf(clientAddress);
+    if (site === undefined) return;
+    if (action === 'accountStatusCheck') yield blockOf('address', hit(keyOf('status', clientAddress), STATUS_RULE));
+    const rule = SITE_RULE_OF_ACTION[action];
+    if (rule !== undefined) yield blockOf('address', hit(keyOf('site', action, site), rule));
+  }
+
+  function* emailBlocks({ action, clientAddress, email }: LimitedRequest): Generator<Promise<Block>> {
+    if (email === undefined) return;
+    const normalized = normalizeEmail(email);
+    yield blockOf('email', read(keyOf('ban-email', normalized)));
+    if (OWNER_ACTIONS.has(action)) yield blockOf('email', hit(keyOf(action, normalized), MANUAL_ACTION_RULE));
+    if (PASSWORD_ACTIONS.has(action))
+      yield passwordLimits
+        .guessDelay({ clientAddress, email })
+        .then((retryAfterSeconds): Block => ({ scope: 'address-and-email', retryAfterSeconds }));
+    if (MAIL_OF_ACTION[action] !== undefined) yield blockOf('email', read(keyOf('mail-unsent', normalized)));
+    yield blockOf('address-and-email', accountLimit(action, email));
+  }
+
+  /** The counter that limits an action on an existing account. */
+  const accountLimit = async (action: LimitedRequest['action'], email: string): Promise<LimitRecord | undefined> => {
+    const kind = MAIL_OF_ACTION[action];
+    if (kind === undefined && !UNVERIFIED_CHANGE_ACTIONS.has(action)) return undefined;
+    const account = await findAccountByAddress(store, email, 'unconfirmed');
+    if (account === undefined) return undefined;
+    const normalized = normalizeEmail(email);
+    if (kind === undefined)
+      return account.verified ? undefined : hit(keyOf('unverified-changes', normalized), UNVERIFIED_CHANGE_RULE);
+    if (action !== 'accountCreate') return mailAllowances.look({ to: email, kind, generation: account.generation });
+    if (account.verified) return undefined;
+    // Preview the hit without storing it. The createAccount command does the counting.
+    return countHit(await read(keyOf('replacements', normalized)), { rule: REPLACEMENT_RULE, now: now() });
+  };
+
+  return {
+    ...passwordLimits,
+
+    check: async (request) => {
+      if (!enabled) return { outcome: 'allowed' };
+      // Await all together. If the store is down they all reject, and an unhandled rejection would crash the process.
+      const blocks = await Promise.all([...addressBlocks(request), ...emailBlocks(request)]);
+      const longest = blocks.reduce((one, other) => (other.retryAfterSeconds > one.retryAfterSeconds ? other : one));
+      return longest.retryAfterSeconds === 0 ? { outcome: 'allowed' } : { outcome: 'blocked', ...longest };
+    },
+
+    countReplacement: async (email) => {
+      if (!enabled) return 'allowed';
+      const record = await hit(keyOf('replacements', normalizeEmail(email)), REPLACEMENT_RULE);
+      if (blockedSeconds(record, now()) > 0) return 'blocked';
+      return record?.hits === REPLACEMENT_RULE.hitsMax ? 'last' : 'allowed';
+    },
+
+    ban: async ({ clientAddress, email }) => {
+      const blockedUntil = now() + BAN_MS;
+      const banned = { hits: 0, windowStartedAt: now(), blockedUntil, expiresAt: blockedUntil };
+      const keys = [
+        ...(clientAddress === undefined ? [] : [keyOf('ban-address', clientNetwork(clientAddress))]),
+        ...(email === undefined ? [] : [keyOf('ban-email', normalizeEmail(email))]),
+      ];
+      for (const key of keys) await change(key, () => banned);
+    },
+
+    takeMailAllowance: async (mail) => {
+      if (!enabled) return { release: async () => undefined };
+      const allowance = await mailAllowances.take(mail);
+      if (allowance === undefined) return undefined;
+      const release = async (result: { hasLeft: boolean }) => {
+        await allowance.release(result);
+        // Emails that are never sent use no allowance, so requests for them are limited here.
+        if (!result.hasLeft) await hit(keyOf('mail-unsent', normalizeEmail(mail.to)), MANUAL_ACTION_RULE);
+      };
+      return { release };
+    },
+  };
+}

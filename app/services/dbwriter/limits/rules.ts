@@ -1,0 +1,109 @@
+/** Rate limit rules, and the pure functions that update their fixed-window counters. */
+
+import type { Mail } from '../../../mail/mail.ts';
+import type { LimitedAction } from '../../../storage/commands/limit-commands.ts';
+import type { LimitRecord } from '../../../storage/records.ts';
+
+const MINUTE_MS = 60_000;
+const HOUR_MS = 60 * MINUTE_MS;
+
+export interface LimitRule {
+  /** The number of hits allowed per window. */
+  readonly hitsMax: number;
+  readonly windowMs: number;
+  readonly blockMs: number;
+}
+
+const perQuarterHour = (hitsMax: number): LimitRule => ({ hitsMax, windowMs: 15 * MINUTE_MS, blockMs: 15 * MINUTE_MS });
+
+export const STATUS_RULE = perQuarterHour(5);
+/** Far above manual use. These actions need a bound because each stores a row until it expires. */
+export const MANUAL_ACTION_RULE = perQuarterHour(100);
+/** Counted after the attempt, so the third failure blocks the next attempt. */
+export const BAD_LOGIN_RULE = perQuarterHour(2);
+/** Wrong passwords from one site across all accounts. The 100th failure blocks the next attempt. */
+export const SITE_FAILURES_RULE = perQuarterHour(99);
+/** Sign-ups that replace an unverified account. Each invalidates the links in the mailbox. */
+export const REPLACEMENT_RULE = perQuarterHour(2);
+/** Password changes and deletions of an unverified account, which invalidate those links too. */
+export const UNVERIFIED_CHANGE_RULE = perQuarterHour(3);
+/** Password changes started with the correct password. Each invalidates the user's reset links and sends an email. */
+export const PASSWORD_CHANGE_RULE = perQuarterHour(5);
+/**
+ * Failures for one email address from any client. Exceeding this locks the account until the user unlocks it by email.
+ */
+export const LOCKOUT_RULE: LimitRule = { hitsMax: 20, windowMs: 3 * HOUR_MS, blockMs: 0 };
+/** The lockout counter resets after this long without a failure. */
+export const LOCKOUT_IDLE_RESET_MS = 15 * MINUTE_MS;
+/** After an unlock or a reset, the account is not locked again for this long. */
+export const RECOVERY_MS = HOUR_MS;
+/** A temporary block that applies instead of the lock during the recovery period. */
+export const RECOVERY_LOCKOUT_RULE: LimitRule = { ...LOCKOUT_RULE, blockMs: LOCKOUT_IDLE_RESET_MS };
+/** How long a spelling hint is remembered. Clients retry immediately, but a busy service may delay the retry. */
+export const SPELLING_HINT_MS = 5 * MINUTE_MS;
+export const BAN_MS = 24 * HOUR_MS;
+
+/** The kind of email that each action sends. */
+export const MAIL_OF_ACTION: Readonly<Partial<Record<LimitedAction, Mail['kind']>>> = {
+  accountCreate: 'verify-email',
+  recoveryEmailResendCode: 'verify-email',
+  passwordForgotSendCode: 'reset-password',
+  passwordForgotResendCode: 'reset-password',
+  accountUnlockResendCode: 'unlock-account',
+};
+
+/** Requests from one site. 100 lets three school classes sign up at once behind one address. */
+export const SITE_RULE_OF_ACTION: Readonly<Partial<Record<LimitedAction, LimitRule>>> = Object.fromEntries(
+  Object.keys(MAIL_OF_ACTION).map((action) => [action, perQuarterHour(100)]),
+);
+
+export const UNVERIFIED_CHANGE_ACTIONS: ReadonlySet<LimitedAction> = new Set(['accountDestroy', 'passwordChange']);
+
+/** Actions that need a session. */
+export const OWNER_ACTIONS: ReadonlySet<LimitedAction> = new Set([
+  'createAuthorizationCode',
+  'sendDeviceCommand',
+  'notifyDevices',
+]);
+
+/** Actions that check a password. */
+export const PASSWORD_ACTIONS: ReadonlySet<LimitedAction> = new Set([
+  'accountLogin',
+  'accountDestroy',
+  'passwordChange',
+]);
+
+/**
+ * Counts one hit. A window starts at its first hit, and hits during a block are ignored.
+ * @returns the updated record, which is blocked if this hit exceeded the limit.
+ */
+export function countHit(
+  record: LimitRecord | undefined,
+  { rule, now }: { rule: LimitRule; now: number },
+): LimitRecord {
+  if (record !== undefined && record.blockedUntil > now) return record;
+  const continues = record !== undefined && record.blockedUntil === 0 && now - record.windowStartedAt < rule.windowMs;
+  const hits = continues ? record.hits + 1 : 1;
+  const windowStartedAt = continues ? record.windowStartedAt : now;
+  if (hits > rule.hitsMax) {
+    const blockedUntil = now + rule.blockMs;
+    return { hits, windowStartedAt, blockedUntil, expiresAt: blockedUntil };
+  }
+  return { hits, windowStartedAt, blockedUntil: 0, expiresAt: windowStartedAt + rule.windowMs };
+}
+
+/** Allows one more hit, so that a client can follow a hint. */
+export function withOneMore(rule: LimitRule): LimitRule {
+  return { ...rule, hitsMax: rule.hitsMax + 1 };
+}
+
+/** Undoes one hit. Does not lift an active block. */
+export function undoHit(record: LimitRecord | undefined, now: number): LimitRecord | undefined {
+  if (record === undefined || record.blockedUntil > now) return record;
+  return record.hits > 1 ? { ...record, hits: record.hits - 1 } : undefined;
+}
+
+/** Returns the remaining block time in whole seconds, or 0 if not blocked. */
+export function blockedSeconds(record: LimitRecord | undefined, now: number): number {
+  return record === undefined || record.blockedUntil <= now ? 0 : Math.ceil((record.blockedUntil - now) / 1000);
+}

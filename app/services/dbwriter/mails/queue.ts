@@ -1,0 +1,238 @@
+/**
+ * The durable email queue. Each email is stored before the API responds, attempted immediately, and retried until it is
+ * sent.
+ */
+
+import { setTimeout as wait } from 'node:timers/promises';
+import type { Hex } from '../../../domain/accounts/hex.ts';
+import { MAIL_LIFETIME_MS } from '../../../domain/accounts/lifetimes.ts';
+import {
+  openWithKeyring,
+  type RandomBytes,
+  type SealingKeyring,
+  sealWithKeyring,
+} from '../../../domain/accounts/sealing.ts';
+import type { Mail } from '../../../mail/mail.ts';
+import { type Mailer, MailFailed } from '../../../mail/mailer.ts';
+import type { Log } from '../../../platform/log.ts';
+import { processMetrics } from '../../../platform/metrics.ts';
+import { currentRequestId, withRequestId } from '../../../platform/request-id.ts';
+import { StoreUnavailable } from '../../../storage/errors.ts';
+import type { QueuedMail } from '../../../storage/mail-ports.ts';
+import type { AccountStore } from '../../../storage/ports.ts';
+import type { AccountRecord } from '../../../storage/records.ts';
+import type { Limits } from '../limits/limits.ts';
+import type { MailAllowance } from '../limits/mail-allowances.ts';
+import { createSerialRunner } from '../serial-runner.ts';
+
+/** Far more than users would request during a one-day mail server outage. */
+const MAX_QUEUE_SIZE = 10_000;
+const ID_BYTES = 16;
+/** After this long, a slow send stops blocking later emails to the same recipient. */
+const SLOW_MS = 2000;
+/** How long shutdown waits for in-flight sends. Unsent emails stay queued. */
+const STOP_TIMEOUT_MS = 5000;
+
+/** Emails that anyone can trigger, and that therefore need an allowance. */
+const RATE_LIMITED_KINDS: readonly Mail['kind'][] = ['verify-email', 'reset-password', 'unlock-account'];
+
+/** The queue is full. */
+export class MailUnavailable extends Error {
+  override readonly name = 'MailUnavailable';
+}
+
+/**
+ * The account that an email is for, and the time (ms) at which the email expires. Without `goodUntil`, the default
+ * lifetime applies.
+ */
+export interface MailOwner {
+  readonly account: Pick<AccountRecord, 'uid' | 'generation'>;
+  readonly goodUntil?: number;
+}
+
+/** Queues an email without waiting for delivery. @throws MailUnavailable, StoreUnavailable */
+export type PostMail = (mail: Mail, owner: MailOwner) => Promise<void>;
+
+/**
+ * `left`: sent. `away`: the mail server is unavailable for all emails. `needless`: obsolete. `held`: the recipient's
+ * rate limit is reached.
+ */
+type MailAttemptOutcome = 'left' | 'failed' | 'away' | 'needless' | 'held';
+
+export interface MailQueue {
+  readonly post: PostMail;
+  /** Retries a queued email, unless it is obsolete. */
+  tryAgain(queued: QueuedMail): Promise<MailAttemptOutcome>;
+  stop(): Promise<void>;
+}
+
+interface MailQueueOptions {
+  readonly store: AccountStore;
+  readonly mailer: Pick<Mailer, 'send'>;
+  readonly keyring: SealingKeyring;
+  readonly limits: Pick<Limits, 'takeMailAllowance'>;
+  readonly now: () => number;
+  readonly random: RandomBytes;
+  readonly log: Log;
+}
+
+/** The encrypted payload of a queued email. */
+interface Content {
+  readonly mail: Mail;
+  readonly generation: number;
+  readonly goodUntil: number;
+  /** The id of the request that triggered the email. Older releases do not store it. */
+  readonly requestId?: string | undefined;
+}
+
+interface Attempt {
+  readonly allowance: MailAllowance;
+  /** Whether the email is stored in the queue and can be retried. */
+  readonly isKept: boolean;
+}
+
+export function createMailQueue(options: MailQueueOptions): MailQueue {
+  const { store, mailer, keyring, limits, now, random, log } = options;
+  /** In-flight sends by email id. */
+  const inFlight = new Map<Hex, Promise<MailAttemptOutcome>>();
+  const removeGauge = processMetrics.gauge('mails.inFlight', () => inFlight.size);
+
+  const runSerially = createSerialRunner();
+  /** Sends emails to the same recipient in request order, which clients rely on to identify them. */
+  const sendInOrder = async (mail: Mail, id: Hex): Promise<void> => {
+    let sent = Promise.resolve();
+    await runSerially(mail.to, () => {
+      sent = mailer.send(mail, id);
+      return Promise.race([sent, wait(SLOW_MS, undefined, { ref: false })]);
+    });
+    await sent;
+  };
+  const send = async (queued: QueuedMail, mail: Mail, { isKept }: { isKept: boolean }): Promise<MailAttemptOutcome> => {
+    try {
+      await sendInOrder(mail, queued.id);
+    } catch (error) {
+      if (!(error instanceof MailFailed)) throw error;
+      const isLast = !isKept || error.fault === 'address';
+      // A server failure affects all email and needs operator action.
+      const level = error.fault === 'server' ? 'error' : 'warn';
+      log[level]({ mail: mail.kind, uid: queued.uid, reason: error.message, isLast }, 'failed to send email');
+      await store.failMail(queued, { failedAt: now(), isLast });
+      return error.fault === 'server' ? 'away' : 'failed';
+    }
+    log.info({ mail: mail.kind, uid: queued.uid }, 'email sent');
+    await store.endMail(queued).catch((error: unknown) => {
+      log.warn(
+        { err: error, mail: mail.kind, uid: queued.uid },
+        'email sent but not removed from the queue: it may be sent twice',
+      );
+    });
+    return 'left';
+  };
+  /**
+   * Returns undefined if the email must wait. Fails closed when the store is unavailable, because a request flood may
+   * be the cause.
+   */
+  const allowanceFor = async (mail: Mail, generation: number): Promise<MailAllowance | undefined> => {
+    if (!RATE_LIMITED_KINDS.includes(mail.kind)) return { release: async () => undefined };
+    return limits.takeMailAllowance({ to: mail.to, kind: mail.kind, generation }).catch((error: unknown) => {
+      if (!(error instanceof StoreUnavailable)) throw error;
+      return undefined;
+    });
+  };
+  const attempt = (queued: QueuedMail, mail: Mail, { allowance, isKept }: Attempt): Promise<MailAttemptOutcome> => {
+    const tried = send(queued, mail, { isKept })
+      .catch((error: unknown): MailAttemptOutcome => {
+        log.error({ err: error, mail: mail.kind, uid: queued.uid }, 'unexpected error while sending email');
+        return 'failed';
+      })
+      .then(async (outcome) => {
+        processMetrics.count(`mails.${outcome}`);
+        await allowance.release({ hasLeft: outcome === 'left' }).catch((error: unknown) => {
+          if (!(error instanceof StoreUnavailable)) log.error({ err: error }, 'failed to update the email allowance');
+        });
+        return outcome;
+      })
+      .finally(() => inFlight.delete(queued.id));
+    inFlight.set(queued.id, tried);
+    return tried;
+  };
+
+  const retryQueued = async (queued: QueuedMail): Promise<MailAttemptOutcome> => {
+    const content = JSON.parse(
+      openWithKeyring(queued.sealed, { keyring, context: purposeOf(queued.id) }).toString(),
+    ) as Content;
+    return withRequestId(content.requestId, () => retryUnlessObsolete(queued, content));
+  };
+  const retryUnlessObsolete = async (queued: QueuedMail, { mail, ...rest }: Content): Promise<MailAttemptOutcome> => {
+    const account = await store.accountByUid(queued.uid, { clientAddress: 'mails' });
+    if (now() >= rest.goodUntil || !isNeeded(mail, { ...rest, account })) {
+      await store.endMail(queued);
+      return 'needless';
+    }
+    const allowance = await allowanceFor(mail, rest.generation);
+    return allowance === undefined ? 'held' : attempt(queued, mail, { allowance, isKept: true });
+  };
+
+  return {
+    post: async (mail, { account: { uid, generation }, goodUntil }) => {
+      const takenAt = now();
+      const id = random(ID_BYTES).toString('hex');
+      const content: Content = {
+        mail,
+        generation,
+        goodUntil: goodUntil ?? takenAt + MAIL_LIFETIME_MS,
+        requestId: currentRequestId(),
+      };
+      const sealed = sealWithKeyring(Buffer.from(JSON.stringify(content)), { keyring, random, context: purposeOf(id) });
+      const queued = { id, uid, kind: mail.kind, sealed, takenAt };
+      const dropped = await store.addMail(queued, { waitingMax: MAX_QUEUE_SIZE });
+      if (dropped !== undefined)
+        log.warn({ mail: dropped.kind, uid: dropped.uid }, 'email queue is full: one email will not be retried');
+      const isKept = dropped?.id !== id;
+      const allowance = await allowanceFor(mail, generation);
+      // Make the first attempt even if the queue is full, so that a backlog does not block new emails.
+      if (allowance !== undefined) void attempt(queued, mail, { allowance, isKept });
+      else if (!isKept) throw new MailUnavailable(`the email queue is full (${MAX_QUEUE_SIZE} emails)`);
+    },
+
+    tryAgain: async (queued) => {
+      const current = inFlight.get(queued.id);
+      if (current !== undefined) return current;
+      try {
+        return await retryQueued(queued);
+      } catch (error) {
+        log.warn({ err: error, mail: queued.kind, uid: queued.uid }, 'failed to retry a queued email');
+        return 'failed';
+      }
+    },
+
+    stop: async () => {
+      removeGauge();
+      await Promise.race([Promise.all(inFlight.values()), wait(STOP_TIMEOUT_MS, undefined, { ref: false })]);
+    },
+  };
+}
+
+function purposeOf(id: Hex): string {
+  return `mail:${id}`;
+}
+
+/** Whether the email still applies to the account's current state. */
+function isNeeded(
+  mail: Mail,
+  { account, generation }: Pick<Content, 'generation'> & { readonly account: AccountRecord | undefined },
+): boolean {
+  if (account === undefined) return false;
+  switch (mail.kind) {
+    case 'verify-email':
+      return !account.verified;
+    case 'unlock-account':
+      return account.lockedAt !== null;
+    case 'reset-password':
+      return account.generation === generation;
+    case 'email-verified':
+    case 'password-reset':
+    case 'password-changed':
+      return true;
+  }
+}

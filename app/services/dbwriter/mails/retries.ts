@@ -1,0 +1,110 @@
+/**
+ * Retries queued emails with exponential backoff. Emails are bucketed by the minute in which they were queued, and one
+ * dbwriter per region holds a lease to process due buckets.
+ */
+
+import { randomUUID } from 'node:crypto';
+import { MAIL_LIFETIME_MS } from '../../../domain/accounts/lifetimes.ts';
+import type { Log } from '../../../platform/log.ts';
+import { StoreUnavailable } from '../../../storage/errors.ts';
+import type { AccountStore } from '../../../storage/ports.ts';
+import { startPeriodicTask } from '../periodic-task.ts';
+import type { MailQueue } from './queue.ts';
+
+const MINUTE_MS = 60_000;
+/**
+ * Ages at which an email is retried, in minutes. They double, so an email is delayed by at most twice the length of the
+ * outage.
+ */
+const RETRY_AGES_MINUTES = [5, 10, 20, 40, 80, 160, 320, 640, 1280, 2560, 5120];
+const AGE_MAX = MAIL_LIFETIME_MS / MINUTE_MS;
+
+const READER = 'mails';
+const POLL_INTERVAL_MS = 60_000;
+const BATCH_SIZE = 10;
+/**
+ * After this many consecutive server failures, the mail server is considered down and the remaining emails wait for
+ * their next retry.
+ */
+const MAX_SERVER_FAILURES = 20;
+/** Longer than a send can take. When the lease expires, another dbwriter takes over. */
+const LEASE_MS = 240_000;
+
+/**
+ * Returns the buckets that became due for a retry between `after` and `until`, oldest first. All values are minutes
+ * since the epoch.
+ * @param options `after` is the last minute already processed
+ */
+export function dueMinutes({ after, until }: { after: number; until: number }): readonly number[] {
+  const due = new Set<number>();
+  const missed = Math.min(until - after, AGE_MAX);
+  for (const age of RETRY_AGES_MINUTES)
+    for (let minute = 0; minute < missed; minute += 1) due.add(until - age - minute);
+  return [...due].sort((one, other) => one - other);
+}
+
+interface MailRetryOptions {
+  readonly store: Pick<AccountStore, 'takeFeed' | 'waitingMails'>;
+  readonly queue: Pick<MailQueue, 'tryAgain'>;
+  readonly now: () => number;
+  readonly log: Log;
+  /** @default 60,000 */
+  readonly everyMs?: number;
+}
+
+/**
+ * Starts the retry loop. Safe to run on several dbwriters. @returns a stop function. It does not wait for in-flight
+ * sends, which the queue awaits.
+ */
+export function startMailRetries({
+  store,
+  queue,
+  now,
+  log,
+  everyMs = POLL_INTERVAL_MS,
+}: MailRetryOptions): () => Promise<void> {
+  const holder = randomUUID();
+  const acquireLease = (cursor?: number) =>
+    store.takeFeed(READER, { holder, now: now(), heldUntil: now() + LEASE_MS, cursor: cursor?.toString() });
+
+  /**
+   * Renews the lease, unless shutdown has already released it. @throws StoreUnavailable if another dbwriter holds it
+   */
+  const renewLease = async (signal: AbortSignal): Promise<void> => {
+    if (!signal.aborted && (await acquireLease()) === undefined)
+      throw new StoreUnavailable('another dbwriter holds the lease');
+  };
+  /** @param round `away` counts consecutive mail server failures */
+  const retryBucket = async (minute: number, round: { away: number; readonly signal: AbortSignal }): Promise<void> => {
+    for (let after = ''; !round.signal.aborted && round.away < MAX_SERVER_FAILURES; ) {
+      const mails = await store.waitingMails(minute, { after, limit: BATCH_SIZE });
+      if (mails.length === 0) return;
+      const tried = await Promise.all(mails.map((mail) => queue.tryAgain(mail)));
+      const isServing = tried.includes('left') || tried.includes('failed');
+      round.away = isServing ? 0 : round.away + tried.filter((one) => one === 'away').length;
+      await renewLease(round.signal);
+      after = mails.at(-1)?.id ?? '';
+    }
+  };
+  const retryDue = async (signal: AbortSignal): Promise<void> => {
+    const until = Math.floor(now() / MINUTE_MS);
+    const lease = await acquireLease();
+    if (lease === undefined) return;
+    const after = lease.cursor === undefined ? until - 1 : Number(lease.cursor);
+    const round = { away: 0, signal };
+    for (const minute of dueMinutes({ after, until })) await retryBucket(minute, round);
+    if (!signal.aborted) await acquireLease(until);
+  };
+
+  const stop = startPeriodicTask({
+    everyMs,
+    work: retryDue,
+    errorMessage: 'failed to process the email queue: will retry',
+    log,
+  });
+  return async () => {
+    void stop();
+    // Release the lease so that another dbwriter does not have to wait for it to expire.
+    await store.takeFeed(READER, { holder, now: now(), heldUntil: now(), cursor: undefined }).catch(() => undefined);
+  };
+}

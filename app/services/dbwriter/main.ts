@@ -1,0 +1,203 @@
+/** Entry point of the dbwriter service. */
+
+import { randomBytes } from 'node:crypto';
+import { SYNC_SERVICE } from '../../domain/assignments/services.ts';
+import { openMailer } from '../../mail/mailer.ts';
+import { smtpLogin } from '../../mail/smtp-login.ts';
+import { openSesTransport } from '../../mail/transport-ses.ts';
+import { openSmtpTransport } from '../../mail/transport-smtp.ts';
+import { listeningPort, tlsFiles } from '../../platform/http-server.ts';
+import { logListening, runService } from '../../platform/lifecycle.ts';
+import type { Log } from '../../platform/log.ts';
+import { readQueue } from '../../platform/queue-reader.ts';
+import { readJsonSecret, readPairSecrets } from '../../platform/secrets.ts';
+import { ASSIGNMENT_COMMANDS, COMMANDS, NODE_COMMANDS } from '../../storage/commands/table.ts';
+import { openJournal } from '../../storage/journal/journal.ts';
+import { openAtStart } from '../../storage/lazy-store.ts';
+import { openStore, type Store } from '../../storage/open.ts';
+import { storeOf } from '../../storage/settings.ts';
+import { createAccountLookup } from './assignments/accounts.ts';
+import { createAssignmentCommands } from './assignments/assign-user.ts';
+import { createNodeCommands } from './assignments/nodes.ts';
+import { startSweeper } from './assignments/sweeper.ts';
+import { createSyncData } from './assignments/sync-data.ts';
+import { handleBounceMessage } from './bounces.ts';
+import { createCommands } from './commands/create-commands.ts';
+import { type DbwriterConfig, readDbwriterConfig } from './config.ts';
+import { deliverToAssignments, deliverToTopic } from './events/deliveries.ts';
+import { startJournaling } from './events/journaling.ts';
+import { startEventRelay } from './events/relay.ts';
+import { readKeyring } from './keyring.ts';
+import { createLimits } from './limits/limits.ts';
+import { createMailQueue } from './mails/queue.ts';
+import { startMailRetries } from './mails/retries.ts';
+import { startPruning } from './pruning.ts';
+import { callerOf, createDbwriterServer } from './server.ts';
+import { openStorageClient } from './storage-client.ts';
+
+await runService({
+  name: 'dbwriter',
+  logLevel: process.env['DBWRITER_LOG_LEVEL'],
+  start: async ({ log, environment }) => {
+    const config = readDbwriterConfig(environment);
+    const { keyring, limitsKey } = await readKeyring(config.DBWRITER_SEALING_KEYRING_SECRET);
+    const now = Date.now;
+    // The issuer host, as it appears in certificates.
+    const accountsHost = new URL(config.DBWRITER_PUBLIC_URL).host;
+    const store = openStore({
+      settings: storeOf('DBWRITER', config),
+      region: config.DBWRITER_REGION,
+      accountsHost,
+      migrate: config.DBWRITER_MIGRATE_AT_START,
+      sessionIdleMs: config.DBWRITER_SESSION_IDLE_MS,
+      now,
+      log,
+    });
+    const mailer = openMailer({
+      transport: await openTransport(config),
+      sender: config.DBWRITER_MAIL_SENDER,
+      contentUrl: config.DBWRITER_MAIL_CONTENT_URL,
+      syncUrl: config.DBWRITER_MAIL_SYNC_URL,
+    });
+    const { DBWRITER_LIMITS: enabled, DBWRITER_LOCKOUT: lockout, DBWRITER_RATE_LIMIT_EXEMPT: exempt } = config;
+    const limits = createLimits({ store, now, enabled, lockout, exempt, hashKey: limitsKey });
+    const queue = createMailQueue({ store, mailer, keyring, limits, now, random: randomBytes, log });
+    const storage = storageServiceOf(config);
+    const commands = createCommands({
+      store,
+      keyring,
+      limits,
+      postMail: queue.post,
+      syncData: storage && createSyncData({ ...storage, reader: store, accountsHost }),
+      publicUrl: config.DBWRITER_PUBLIC_URL,
+      development: config.DBWRITER_ENVIRONMENT === 'development',
+      sessionIdleMs: config.DBWRITER_SESSION_IDLE_MS,
+      now,
+      random: randomBytes,
+      log,
+    });
+    const accountOf = createAccountLookup(store, accountsHost);
+    const node = config.DBWRITER_STORAGE_NODE;
+    const sweeper = startSweeper({ store, accountOf, storage: storage?.storage, node, now, log });
+    const app = createDbwriterServer({
+      log,
+      callers: {
+        webhead: callerOf(COMMANDS, {
+          commands: { ...commands, destroyAccount: sweeper.after(commands.destroyAccount) },
+          secrets: await readPairSecrets(config.DBWRITER_WEBHEAD_SECRET),
+        }),
+        tokenserver: callerOf(ASSIGNMENT_COMMANDS, {
+          commands: createAssignmentCommands(store, { accountOf, onReplaced: sweeper.sweep }),
+          secrets: await readPairSecrets(config.DBWRITER_TOKENSERVER_SECRET),
+        }),
+        operator: callerOf(NODE_COMMANDS, {
+          commands: createNodeCommands({ store, accountsHost, now }),
+          secrets: await readPairSecrets(config.DBWRITER_OPERATOR_SECRET),
+        }),
+      },
+      url: config.DBWRITER_URL,
+      ping: () => store.ping(),
+      hashKey: limitsKey,
+      writesMax: config.DBWRITER_WRITES_MAX,
+      now,
+      tls: tlsFiles(config.DBWRITER_TLS_CERTIFICATE_FILE, config.DBWRITER_TLS_PRIVATE_KEY_FILE),
+      drainMs: config.DBWRITER_DRAIN_MS,
+    });
+    const stopRelay = await startRelay(config, { store, accountsHost, now, log });
+    const { DBWRITER_JOURNAL: journal } = config;
+    const stopJournal = journal === undefined ? undefined : startJournaling(openJournal(journal), { store, now, log });
+    const stopMailRetries = startMailRetries({ store, queue, now, log });
+    const stopPruning = startPruning({
+      store,
+      keep: {
+        sessionIdleMs: config.DBWRITER_SESSION_IDLE_MS,
+        deadRowsRetentionMs: config.DBWRITER_DEAD_ROWS_KEPT_MS,
+        eventsRetentionMs: config.DBWRITER_EVENTS_KEPT_MS,
+      },
+      now,
+      log,
+    });
+    const { DBWRITER_BOUNCE_QUEUE_URL: queueUrl, DBWRITER_SES_REGION: region } = config;
+    const bounces =
+      queueUrl === undefined || region === undefined
+        ? undefined
+        : await readQueue({
+            queueUrl,
+            region,
+            log,
+            onMessage: (body) => handleBounceMessage(body, { store, now, log }),
+          });
+    if (config.DBWRITER_STORE === 'cassandra') await openAtStart(store);
+    // Connect now instead of at the first write. The store logs a failure itself and retries later.
+    store
+      .ping()
+      .then(() => addStorageNode(store, config))
+      .catch(() => undefined);
+    await app.listen({ host: config.DBWRITER_LISTEN_HOST, port: config.DBWRITER_PORT });
+    logListening({ http: listeningPort(app) });
+    log.info({ port: listeningPort(app) }, 'listening');
+    return {
+      stop: async () => {
+        await Promise.all([
+          app.drainAndClose(),
+          stopPruning(),
+          stopMailRetries(),
+          sweeper.stop(),
+          stopRelay?.(),
+          stopJournal?.(),
+          bounces?.stop(),
+        ]);
+        await queue.stop();
+        mailer.close();
+        await storage?.close();
+        await store.close();
+      },
+    };
+  },
+});
+
+/**
+ * Registers the storage node of a single-host deployment if it is new, then removes any previous loopback node that has
+ * no users.
+ */
+async function addStorageNode(
+  store: Pick<Store, 'addNode' | 'nodesOf' | 'removeNode'>,
+  { DBWRITER_STORAGE_NODE: node, DBWRITER_STORAGE_NODE_CAPACITY: capacity }: DbwriterConfig,
+): Promise<void> {
+  if (node === undefined || (await store.addNode(SYNC_SERVICE, { node, capacity })) !== 'added') return;
+  for (const existing of await store.nodesOf(SYNC_SERVICE))
+    if (existing.node !== node && existing.load === 0 && existing.node.startsWith('http://127.0.0.1:'))
+      await store.removeNode(SYNC_SERVICE, existing.node);
+}
+
+function storageServiceOf(config: DbwriterConfig) {
+  const { DBWRITER_STORAGE_URL: url, DBWRITER_STORAGE_SECRET: secret } = config;
+  if (url === undefined || secret === undefined) return undefined;
+  const { client, close } = openStorageClient({ url, secret });
+  return { storage: client, close };
+}
+
+/** The SQLite store revokes token server credentials itself, so it needs a relay only to publish to SNS. */
+async function startRelay(
+  config: DbwriterConfig,
+  { accountsHost, ...deps }: { store: Store; accountsHost: string; now: () => number; log: Log },
+) {
+  const { DBWRITER_EVENT_TOPIC_ARN: topicArn } = config;
+  if (topicArn === undefined && config.DBWRITER_STORE === 'sqlite') return undefined;
+  const deliver =
+    topicArn === undefined
+      ? deliverToAssignments(deps.store, accountsHost)
+      : await deliverToTopic(topicArn, accountsHost);
+  return startEventRelay({ ...deps, deliver });
+}
+
+async function openTransport(config: DbwriterConfig) {
+  const { DBWRITER_SMTP_HOST: host, DBWRITER_SMTP_PORT: port, DBWRITER_SMTP_TLS: tls = false } = config;
+  const { DBWRITER_SMTP_LOGIN_SECRET: secret, DBWRITER_SMTP_TLS_FIRST: tlsFirst = false } = config;
+  const login = secret === undefined ? undefined : await readJsonSecret(secret, smtpLogin);
+  if (config.DBWRITER_MAIL_TRANSPORT === 'smtp' && host !== undefined && port !== undefined)
+    return openSmtpTransport({ host, port, tls, tlsFirst, login, publicUrl: config.DBWRITER_PUBLIC_URL });
+  const { DBWRITER_SES_REGION: region } = config;
+  if (region === undefined) throw new RangeError('unreachable: the config schema requires SMTP or SES settings');
+  return openSesTransport({ region, configurationSet: config.DBWRITER_SES_CONFIGURATION_SET });
+}

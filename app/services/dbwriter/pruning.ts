@@ -1,0 +1,35 @@
+/** Periodically deletes expired rows. */
+
+import type { Log } from '../../platform/log.ts';
+import type { AccountStore, PruneOptions } from '../../storage/ports.ts';
+import { startPeriodicTask } from './periodic-task.ts';
+
+const INTERVAL_MS = 60_000;
+/** Small enough that a batch blocks other writes for only a few milliseconds. */
+const BATCH_SIZE = 200;
+/** Batches per run. Any remaining rows are deleted in the next run. */
+const MAX_BATCHES = 50;
+
+/** Starts pruning. Safe to run on several dbwriters. @returns a stop function that waits for the current batch. */
+export function startPruning({
+  store,
+  keep,
+  now,
+  log,
+}: {
+  store: Pick<AccountStore, 'prune'>;
+  keep: Omit<PruneOptions, 'now' | 'rowsMax'>;
+  now: () => number;
+  log: Log;
+}): () => Promise<void> {
+  const prune = async (signal: AbortSignal) => {
+    let rows = 0;
+    for (let step = 0; step < MAX_BATCHES && !signal.aborted; step += 1) {
+      const removed = await store.prune({ ...keep, now: now(), rowsMax: BATCH_SIZE });
+      rows += removed;
+      if (removed < BATCH_SIZE) break;
+    }
+    if (rows > 0) log.info({ rows }, 'pruned');
+  };
+  return startPeriodicTask({ everyMs: INTERVAL_MS, work: prune, errorMessage: 'pruning failed', log });
+}

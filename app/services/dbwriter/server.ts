@@ -1,0 +1,124 @@
+/**
+ * The dbwriter's HTTP server. Each command is a route, and each calling service may use only the commands in its own
+ * table.
+ */
+
+import type { FastifyError, FastifyInstance, FastifyReply } from 'fastify';
+import { logConnectionFailures } from '../../platform/connection-log.ts';
+import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http-server.ts';
+import type { Log } from '../../platform/log.ts';
+import { processMetrics } from '../../platform/metrics.ts';
+import type { PairSecrets } from '../../platform/secrets.ts';
+import { createServiceCallVerifier } from '../../platform/service-call/verifier.ts';
+import { readReleaseVersion } from '../../platform/version.ts';
+import { DEVICE_COMMAND_CHARACTERS_MAX } from '../../storage/commands/session-commands.ts';
+import type { CommandTable, WriterOf } from '../../storage/commands/table.ts';
+import { StoreUnavailable } from '../../storage/errors.ts';
+import { auditFieldsOf, withAudit } from './command-audit.ts';
+
+/**
+ * Sized for the largest input, a device message. It is JSON nested in JSON and takes up to three bytes per character.
+ */
+const BODY_BYTES_MAX = 3 * DEVICE_COMMAND_CHARACTERS_MAX + 16_384;
+const RETRY_AFTER_SECONDS = 5;
+
+/** A calling service: its shared secrets and the commands that it may run. */
+interface Caller {
+  readonly secrets: PairSecrets;
+  readonly table: CommandTable;
+  // Lookup by name erases the input and outcome types. `callerOf` has already checked them against the table.
+  readonly commands: Readonly<Record<string, (input: never) => Promise<{ readonly outcome: string }>>>;
+}
+
+/** Authorizes the holder of `secrets` to run the commands in `table`. */
+export function callerOf<const Table extends CommandTable>(
+  table: Table,
+  { commands, secrets }: { readonly commands: WriterOf<Table>; readonly secrets: PairSecrets },
+): Caller {
+  return { table, secrets, commands: commands as unknown as Caller['commands'] };
+}
+
+interface DbwriterServerOptions {
+  readonly log: Log;
+  /** Callers by service name. */
+  readonly callers: Readonly<Record<string, Caller>>;
+  /** This service's URL as its callers configure it. */
+  readonly url: string;
+  /** Resolves if the store is reachable. */
+  readonly ping: () => Promise<void>;
+  readonly writesMax: number;
+  /** The key for hashing client IP addresses in the log. @default addresses are not logged */
+  readonly hashKey?: Uint8Array;
+  readonly now: () => number;
+  readonly tls?: HttpServerOptions['tls'];
+  readonly drainMs: number;
+}
+
+/** Creates the server. The caller starts and closes it. */
+export function createDbwriterServer(options: DbwriterServerOptions): FastifyInstance {
+  const { log, callers, url, ping, writesMax, hashKey, now, tls, drainMs } = options;
+  const app = createHttpServer({ bodyBytesMax: BODY_BYTES_MAX, drainMs, tls });
+  const verifier = createServiceCallVerifier(app, {
+    url,
+    callers: Object.fromEntries(Object.entries(callers).map(([name, { secrets }]) => [name, secrets])),
+    now,
+  });
+  registerProbes(app, { version: readReleaseVersion(), heartbeat: ping });
+  registerErrorHandlers(app, log);
+  logConnectionFailures(app, log);
+  const reject = (reply: FastifyReply, statusCode: number, body: { error: string; faults?: string[] }) => {
+    log.warn({ statusCode, reason: [body.error, ...(body.faults ?? [])].join('; ') }, 'refused a call');
+    return reply.code(statusCode).send(body);
+  };
+
+  let writes = 0;
+  processMetrics.gauge('commands.inFlight', () => writes);
+  app.post<{ Params: { name: string } }>('/v1/commands/:name', async (request, reply) => {
+    const caller = callers[verifier.verify(request)];
+    const { name } = request.params;
+    const definition = caller !== undefined && Object.hasOwn(caller.table, name) ? caller.table[name] : undefined;
+    const command = caller?.commands[name];
+    if (definition === undefined || command === undefined) return reject(reply, 404, { error: 'unknown command' });
+    if (writes >= writesMax)
+      return reject(reply.header('retry-after', RETRY_AFTER_SECONDS), 503, { error: 'too many writes' });
+    const input = definition.input.safeParse(request.body);
+    if (!input.success) {
+      const errors = input.error.issues.map(({ path, code }) => `${path.join('.') || 'body'}: ${code}`);
+      return reject(reply, 400, { error: 'wrong input', faults: errors });
+    }
+    writes += 1;
+    const startedAt = now();
+    try {
+      const audit = auditFieldsOf(input.data as object, hashKey);
+      const outcome = await withAudit(audit, () => command(input.data as never));
+      const ms = now() - startedAt;
+      processMetrics.measure(`commands.${name}`, ms);
+      log.info({ command: name, outcome: outcome.outcome, ms, ...audit }, 'command');
+      return outcome;
+    } finally {
+      writes -= 1;
+    }
+  });
+  return app;
+}
+
+function registerErrorHandlers(app: FastifyInstance, log: Log): void {
+  app.setNotFoundHandler((_request, reply) => reply.code(404).send({ error: 'no such route' }));
+  app.setErrorHandler((error: FastifyError, _request, reply) => {
+    if (error instanceof StoreUnavailable) {
+      const cause = error.cause === undefined ? { reason: error.message } : { err: error };
+      log.warn(cause, 'the store is unavailable');
+      return reply.code(503).header('retry-after', RETRY_AFTER_SECONDS).send({ error: 'store unavailable' });
+    }
+    if (error.statusCode !== undefined && error.statusCode < 500) {
+      log.warn({ reason: error.message, statusCode: error.statusCode }, 'refused a call');
+      return reply.code(error.statusCode).send({ error: error.message });
+    }
+    if (error.name === 'AskTimedOut') {
+      log.warn({ statusCode: 503, reason: 'no answer in time' }, 'refused a call');
+      return reply.code(503).send({ error: 'no answer in time' });
+    }
+    log.error({ err: error }, 'a command failed');
+    return reply.code(500).send({ error: 'internal error' });
+  });
+}

@@ -1,0 +1,46 @@
+/**
+ * Connects to the Sync storage service lazily, because its client uses memory and few users view their storage usage.
+ */
+
+import { readPairSecrets } from '../../platform/secrets.ts';
+import type { ServiceCaller } from '../../platform/service-call/caller.ts';
+import type { StorageClient } from '../syncstorage/client.ts';
+
+const CONNECTIONS_MAX = 4;
+const CALLS_MAX = 32;
+/** Shorter than the webheads' timeout for dbwriter calls. */
+const CALL_TIMEOUT_MS = 1500;
+
+export interface StorageConnection {
+  client(): Promise<StorageClient>;
+  close(): Promise<void>;
+}
+
+/** @param secret reference to the secret that dbwriters share with the storage service */
+export function openStorageClient({
+  url,
+  secret,
+}: {
+  readonly url: string;
+  readonly secret: string;
+}): StorageConnection {
+  let opening: Promise<{ readonly client: StorageClient; readonly caller: ServiceCaller }> | undefined;
+  const open = async () => {
+    const secrets = await readPairSecrets(secret);
+    const { createServiceCaller } = await import('../../platform/service-call/caller.ts');
+    const { createStorageClient } = await import('../syncstorage/client.ts');
+    const limits = { connectionsMax: CONNECTIONS_MAX, callsMax: CALLS_MAX, timeoutMs: CALL_TIMEOUT_MS };
+    const caller = createServiceCaller({ url, secrets, ...limits });
+    return { client: createStorageClient(caller), caller };
+  };
+  return {
+    client: async () => {
+      opening ??= open().catch((error: unknown) => {
+        opening = undefined;
+        throw error;
+      });
+      return (await opening).client;
+    },
+    close: async () => void (await (await opening?.catch(() => undefined))?.caller.close()),
+  };
+}

@@ -1,0 +1,117 @@
+/**
+ * Batches a webhead's signing requests. A lone request is sent immediately, and requests that arrive during another
+ * call are sent together.
+ */
+
+import { currentRequestId } from '../../platform/request-id.ts';
+import { NeighbourUnavailable, type ServiceCaller, type ServiceResponse } from '../../platform/service-call/caller.ts';
+import {
+  batchResponse,
+  MAX_SIGNATURE_BATCH,
+  SIGNATURE_BATCH_PATH,
+  type SignaturePath,
+  TIMING_QUERY,
+} from './signature-batch.ts';
+
+/**
+ * The longest that a batch waits for in-flight calls. A full batch is sent immediately. A hung keysigner therefore
+ * cannot stall other requests, and higher load produces more concurrent batches for the load balancer to distribute.
+ */
+const BATCH_WINDOW_MS = 10;
+/** How long batching is disabled after a response from an older keysigner that does not support it. */
+const BATCHING_DISABLED_MS = 10_000;
+
+interface Batch {
+  readonly requests: { readonly path: SignaturePath; readonly body: unknown }[];
+  /** The client request ids, in the same order. Empty for background work. */
+  readonly requestIds: string[];
+  /** The responses in request order, or undefined if the requests must be sent individually. */
+  readonly answers: Promise<readonly ServiceResponse[] | undefined>;
+  send(): void;
+}
+
+/**
+ * @returns a function that requests one signature and resolves to its response. It throws NeighbourUnavailable within
+ * the caller's timeout, or within twice that if an older keysigner is slow to reject a batch.
+ * A request with `isTimed` bypasses batching and reports the time spent in the keysigner.
+ */
+export function createSignatureCaller({
+  path,
+  caller,
+  now,
+  requestsMax,
+}: {
+  /** The kind of signature. */
+  path: SignaturePath;
+  caller: ServiceCaller;
+  now: () => number;
+  /**
+   * The maximum number of pending requests, sent or not. Further requests fail immediately, because they would time out
+   * anyway.
+   */
+  requestsMax: number;
+}): (body: unknown, options?: { readonly isTimed: boolean }) => Promise<ServiceResponse> {
+  let requests = 0;
+  let callsInFlight = 0;
+  let pendingBatch: Batch | undefined;
+  let batchingDisabledUntil = Number.NEGATIVE_INFINITY;
+
+  const call: ServiceCaller['call'] = async (...args) => {
+    callsInFlight += 1;
+    try {
+      return await caller.call(...args);
+    } finally {
+      callsInFlight -= 1;
+      if (callsInFlight === 0) pendingBatch?.send();
+    }
+  };
+
+  const sendBatch = async ({ requests: group, requestIds }: Batch): Batch['answers'] => {
+    if (group.length === 1) return undefined;
+    const options = { returnsFailures: true, requestId: requestIds.join() };
+    const { statusCode, body } = await call(SIGNATURE_BATCH_PATH, { requests: group }, options);
+    // An older keysigner has no batch route, and may reject the body as too large before routing.
+    if (statusCode === 404 || statusCode === 413) {
+      batchingDisabledUntil = now() + BATCHING_DISABLED_MS;
+      return undefined;
+    }
+    const parsed = batchResponse.safeParse(body);
+    if (parsed.data?.answers.length !== group.length)
+      throw new NeighbourUnavailable(
+        `${SIGNATURE_BATCH_PATH} returned status ${statusCode} without a response for each of ${group.length} requests`,
+      );
+    return parsed.data.answers;
+  };
+
+  const startBatch = (): Batch => {
+    const { promise: answers, resolve } = Promise.withResolvers<readonly ServiceResponse[] | undefined>();
+    const send = () => {
+      if (pendingBatch !== group) return;
+      pendingBatch = undefined;
+      resolve(sendBatch(group));
+    };
+    const group: Batch = { requests: [], requestIds: [], answers, send };
+    // With no calls in flight, batch only the requests from this event loop iteration.
+    if (callsInFlight === 0) setImmediate(send);
+    else setTimeout(send, BATCH_WINDOW_MS);
+    return group;
+  };
+
+  return async (body, options) => {
+    if (requests >= requestsMax)
+      throw new NeighbourUnavailable(`more than ${requestsMax} requests are pending for ${path}`);
+    requests += 1;
+    try {
+      if (options?.isTimed === true) return await call(path + TIMING_QUERY, body);
+      if (now() < batchingDisabledUntil) return await call(path, body);
+      pendingBatch ??= startBatch();
+      const { requests: group, requestIds, answers, send } = pendingBatch;
+      const index = group.push({ path, body }) - 1;
+      requestIds.push(currentRequestId() ?? '');
+      if (group.length === MAX_SIGNATURE_BATCH) send();
+      return (await answers)?.[index] ?? (await call(path, body));
+    } finally {
+      requests -= 1;
+    }
+  };
+}

@@ -1,0 +1,40 @@
+/** Loads a log router's TLS certificate, and reloads it periodically so that renewal needs no restart. */
+
+import type { Server } from 'node:tls';
+import type { Log } from '../../platform/log.ts';
+import { type LogCertificate, logCertificateSchema } from '../../platform/log-certificate.ts';
+import { readJsonSecret } from '../../platform/secrets.ts';
+
+/** @throws SecretUnavailable */
+export function readIdentity(reference: string): Promise<LogCertificate> {
+  return readJsonSecret(reference, logCertificateSchema);
+}
+
+export function tlsOptionsOf({ authority, certificate, privateKey }: LogCertificate) {
+  return { ca: authority, cert: certificate, key: privateKey, minVersion: 'TLSv1.2' as const };
+}
+
+/**
+ * Polls the secret and applies a renewed certificate to new connections. Open connections are unaffected.
+ * @returns a function that stops polling
+ */
+export function watchCertificate(
+  server: Server,
+  options: { readonly first: LogCertificate; readonly reference: string; readonly everyMs: number; readonly log: Log },
+): () => void {
+  const { reference, everyMs, log } = options;
+  let current = options.first;
+  const reload = async () => {
+    try {
+      const identity = await readIdentity(reference);
+      if (JSON.stringify(identity) === JSON.stringify(current)) return;
+      server.setSecureContext(tlsOptionsOf(identity));
+      current = identity;
+      log.info('the certificate was renewed');
+    } catch (error) {
+      log.error({ err: error }, 'cannot reload the certificate: keeping the current one');
+    }
+  };
+  const timer = setInterval(reload, everyMs);
+  return () => clearInterval(timer);
+}

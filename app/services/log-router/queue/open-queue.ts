@@ -1,0 +1,83 @@
+/**
+ * A log router's disk queue, with one writer and independent readers. A file is deleted once all readers have processed
+ * it.
+ */
+
+import { mkdir, rm } from 'node:fs/promises';
+import type { Log } from '../../../platform/log.ts';
+import { createNotifier } from '../notifier.ts';
+import { findFiles } from './files.ts';
+import { furthestPosition, positionFile } from './position-file.ts';
+import { createReader, type QueueReader } from './reader.ts';
+import { createWriter, type QueueWriter } from './writer.ts';
+
+interface QueueOptions {
+  readonly folder: string;
+  /** Maximum queue size. Appends wait while the queue is full. */
+  readonly bytesMax: number;
+  /** How long an append waits for space before it rejects. @default 10 s */
+  readonly spaceMsMax?: number;
+  /** ms since the epoch */
+  readonly now: () => number;
+  readonly log: Log;
+}
+
+export interface Queue extends Pick<QueueWriter, 'append' | 'appendAgain'> {
+  /**
+   * Opens a named reader at its saved position. Open all readers before any of them calls `finish`.
+   * @param options.isWaitedFor if false, files can be deleted before this reader has read them, and it skips them.
+   * Defaults to true.
+   */
+  openReader(name: string, options?: { readonly isWaitedFor: boolean }): Promise<QueueReader>;
+  /** Wakes readers that wait for frames. */
+  wake(): void;
+  /** Call only after all reads and appends have ended. */
+  close(): Promise<void>;
+}
+
+/** Opens the queue in a directory. Only one process may use the directory at a time. */
+export async function openQueue({ folder, bytesMax, spaceMsMax, now, log }: QueueOptions): Promise<Queue> {
+  await mkdir(folder, { recursive: true, mode: 0o750 });
+  const files = await findFiles(folder);
+  const last = files.at(-1);
+  const notifier = createNotifier();
+  // After a power loss, a reader's position may be past the surviving data. Positions must never be reused.
+  const position = Math.max(last === undefined ? 0 : last.start + last.bytes, await furthestPosition(folder));
+  const writer = createWriter({ folder, files, position, bytesMax, spaceMsMax, notifier, now, log });
+  const readers: QueueReader[] = [];
+  /** The committed positions of the readers that hold back file deletion. */
+  const finished: (() => number)[] = [];
+
+  const deleteConsumedFiles = async () => {
+    const passed = Math.min(...finished.map((position) => position()));
+    // Keep the last file, which is still being written.
+    while (files.length > 1 && files[0] !== undefined && files[0].start + files[0].bytes <= passed) {
+      const [file] = files.splice(0, 1);
+      if (file !== undefined) await rm(file.path, { force: true });
+      notifier.notify();
+    }
+  };
+
+  return {
+    append: writer.append,
+    appendAgain: writer.appendAgain,
+    openReader: async (name, { isWaitedFor } = { isWaitedFor: true }) => {
+      const file = positionFile(folder, name);
+      const { reader, finishedAt } = await createReader({
+        files,
+        position: file,
+        notifier,
+        onFinished: deleteConsumedFiles,
+        log,
+      });
+      readers.push(reader);
+      if (isWaitedFor) finished.push(finishedAt);
+      return reader;
+    },
+    wake: notifier.notify,
+    close: async () => {
+      await writer.close();
+      await Promise.all(readers.map((reader) => reader.close()));
+    },
+  };
+}

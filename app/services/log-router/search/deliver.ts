@@ -1,0 +1,141 @@
+/** Delivers lines to OpenSearch with unlimited retries, without letting a failing line block the others. */
+
+import { setTimeout as wait } from 'node:timers/promises';
+import { createLogThrottle, type Log } from '../../../platform/log.ts';
+import { createRestartBackoff } from '../../../platform/restart-backoff.ts';
+import { classifyResult, NO_RESPONSE, type Verdict } from './bulk-results.ts';
+import type { LineToStore, SearchClient } from './client.ts';
+import type { LineResult, RefusedLines } from './refused-lines.ts';
+
+/** About three seconds. Lines that still fail while others succeed are moved to the postponed queue. */
+const MAX_ATTEMPTS = 5;
+/**
+ * For this long after a postponement, failing lines are postponed at once. Otherwise a write-blocked index would slow
+ * every bulk request.
+ */
+const POSTPONING_MS = 60_000;
+/** If this many lines are rejected individually and none is stored, OpenSearch is the cause and bisection stops. */
+const MAX_SINGLE_REJECTIONS = 8;
+const LOG_EVERY_MS = 60_000;
+
+/** Resolves once every line is indexed, postponed or permanently rejected. @throws if `signal` aborts first */
+export type Deliver = (lines: readonly LineToStore[], signal: AbortSignal) => Promise<void>;
+
+interface DeliveryOptions {
+  readonly client: SearchClient;
+  readonly refused: RefusedLines;
+  /** Queues lines for a later retry. If it fails, the current delivery keeps retrying them. */
+  readonly postpone: (lines: readonly LineToStore[]) => Promise<void>;
+  readonly log: Log;
+}
+
+interface Attempt {
+  /** Start time of the attempt. */
+  readonly at: number;
+  readonly signal: AbortSignal;
+}
+
+export function createDelivery({ client, refused, postpone, log }: DeliveryOptions): Deliver {
+  const mayLogWaiting = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
+  const mayLogRefused = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
+  const mayLogNotKept = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
+  /** When OpenSearch last stored a line, and when lines were last postponed. */
+  let storedAt = Number.NEGATIVE_INFINITY;
+  let postponedAt = Number.NEGATIVE_INFINITY;
+
+  const refuse = async (lines: readonly LineResult[]) => {
+    const [first] = lines;
+    if (first === undefined) return;
+    if (mayLogRefused()) log.error(reasonOf(first), 'OpenSearch permanently rejected a line');
+    // Continue even if the dead-letter file cannot be written: the lines are counted, and the archive has them.
+    await refused.keep(lines).catch((error: unknown) => {
+      if (mayLogNotKept()) log.error({ err: error }, 'cannot save rejected lines');
+    });
+  };
+
+  /** Makes one delivery attempt. @returns the lines that need a retry */
+  const tryOnce = async (lines: readonly LineToStore[], attempt: Attempt): Promise<readonly LineResult[]> => {
+    const response = await client.add(lines);
+    attempt.signal.throwIfAborted();
+    if (response.outcome === 'refused') {
+      if (lines.length === 1)
+        return lines.map((line) => ({ line, why: { status: response.statusCode, isOfRequest: true } }));
+      return bisect(lines, attempt);
+    }
+    if (response.outcome === 'unavailable') {
+      if (mayLogWaiting()) log.warn({ err: response.cause }, 'OpenSearch is unavailable: lines stay queued');
+      return withoutResponse(lines);
+    }
+    const judged = lines.map((line, index) => ({ line, why: response.items[index] ?? NO_RESPONSE }));
+    const { stored, refused, later = [], suspect = [] } = byVerdict(judged);
+    if (stored !== undefined) storedAt = performance.now();
+    if (refused !== undefined) await refuse(refused);
+    return [...later, ...suspect];
+  };
+
+  /** Bisects a rejected batch to find the offending line. */
+  const bisect = async (lines: readonly LineToStore[], attempt: Attempt): Promise<readonly LineResult[]> => {
+    const middle = lines.length >> 1;
+    const [first, second] = [lines.slice(0, middle), lines.slice(middle)];
+    const remaining = await tryOnce(first, attempt);
+    const isHopeless = remaining.length >= MAX_SINGLE_REJECTIONS && storedAt < attempt.at;
+    return [...remaining, ...(isHopeless ? withoutResponse(second) : await tryOnce(second, attempt))];
+  };
+
+  const tryToPostpone = async (lines: readonly LineResult[]): Promise<boolean> => {
+    try {
+      await postpone(lines.map(({ line }) => line));
+      postponedAt = performance.now();
+      return true;
+    } catch (error) {
+      if (mayLogWaiting()) log.warn({ err: error }, 'cannot postpone failing lines: they are blocking other lines');
+      return false;
+    }
+  };
+
+  /** Postpones or rejects failing lines, but only while OpenSearch stores other lines. @returns the lines to retry */
+  const setAsideFailing = async (
+    lines: readonly LineResult[],
+    { isLastTry, areToBlame, since }: { isLastTry: boolean; areToBlame: boolean; since: number },
+  ) => {
+    const { later = [], suspect = [] } = byVerdict(lines);
+    if (storedAt < since) return lines;
+    if (areToBlame) await refuse(suspect);
+    const shouldPostpone = later.length > 0 && (isLastTry || performance.now() - postponedAt < POSTPONING_MS);
+    const isPostponed = shouldPostpone && (await tryToPostpone(later));
+    return [...(isPostponed ? [] : later), ...(areToBlame ? [] : suspect)];
+  };
+
+  const deliver: Deliver = async (lines, signal) => {
+    const nextWaitMs = createRestartBackoff();
+    const since = performance.now();
+    let remaining = lines;
+    let triedAt = Number.POSITIVE_INFINITY;
+    for (let tries = 1; remaining.length > 0; tries += 1) {
+      const isLastTry = tries >= MAX_ATTEMPTS;
+      // Blame the lines only if OpenSearch has stored others since the previous attempt.
+      const areToBlame = isLastTry && storedAt >= triedAt;
+      triedAt = performance.now();
+      const waiting = await tryOnce(remaining, { at: triedAt, signal });
+      if (waiting[0] !== undefined && waiting[0].why !== NO_RESPONSE && mayLogWaiting())
+        log.warn(reasonOf(waiting[0]), 'OpenSearch temporarily rejected some lines: retrying');
+      remaining = (await setAsideFailing(waiting, { isLastTry, areToBlame, since })).map(({ line }) => line);
+      if (remaining.length > 0) await wait(nextWaitMs(0), undefined, { signal });
+    }
+  };
+
+  return deliver;
+}
+
+function withoutResponse(lines: readonly LineToStore[]): readonly LineResult[] {
+  return lines.map((line) => ({ line, why: NO_RESPONSE }));
+}
+
+function byVerdict(lines: readonly LineResult[]): Partial<Record<Verdict, readonly LineResult[]>> {
+  return Object.groupBy(lines, ({ why }) => classifyResult(why));
+}
+
+/** Omits OpenSearch's error message, which quotes the line. */
+function reasonOf({ why: { status, error } }: LineResult) {
+  return { statusCode: status, code: error?.type };
+}

@@ -1,0 +1,118 @@
+/** The queue consumer that indexes log lines in OpenSearch. */
+
+import { setTimeout as wait } from 'node:timers/promises';
+import { createLogThrottle, type Log } from '../../../platform/log.ts';
+import { toLogDocument } from '../documents.ts';
+import type { QueuedFrame, QueueReader } from '../queue/reader.ts';
+import type { LineToStore, SearchClient } from './client.ts';
+import type { Deliver } from './deliver.ts';
+
+/** Frame bytes per bulk request. The resulting documents are about the same size. */
+const BULK_BYTES = 2 ** 20;
+/** Concurrent bulk requests. The cross-region round trip takes longer than indexing one batch. */
+export const MAX_CONCURRENT_BULKS = 4;
+/** Delay after the reader has caught up, so that lines accumulate into fewer, larger requests. */
+const LINGER_MS = 250;
+/** Poll interval for the index template. Nothing is sent until it exists. */
+const TEMPLATE_EVERY_MS = 5000;
+const LOG_EVERY_MS = 60_000;
+const DAY_MS = 86_400_000;
+
+interface SearchSenderOptions {
+  readonly reader: QueueReader;
+  readonly client: SearchClient;
+  readonly deliver: Deliver;
+  /** Retention in days. Older lines are skipped, because their index has been deleted. */
+  readonly daysKept: number;
+  /** Delay between reads. @default none while there is a backlog */
+  readonly pauseMs?: number;
+  /** Poll interval for the index template. @default 5 s */
+  readonly templateEveryMs?: number;
+  readonly now: () => number;
+  readonly signal: AbortSignal;
+  readonly log: Log;
+}
+
+/** Indexes lines until `signal` aborts. Unacknowledged lines are resent after the next start. */
+export async function sendToSearch(options: SearchSenderOptions): Promise<void> {
+  const { reader, deliver, daysKept, pauseMs, now, signal } = options;
+  await waitForTemplate(options);
+  /** Bulk requests in queue order. The reader's position advances only past a finished prefix. */
+  const bulks: { readonly end: number; readonly sent: Promise<void>; isDone: boolean }[] = [];
+
+  const send = (frames: readonly QueuedFrame[], end: number) => {
+    const times = { oldest: now() - daysKept * DAY_MS, newest: now() + DAY_MS };
+    const lines = frames.map((frame) => lineOf(frame, times)).filter((line) => line !== undefined);
+    const sent = deliver(lines, signal).then(async () => {
+      bulk.isDone = true;
+      const done = bulks.findIndex(({ isDone }) => !isDone);
+      const [last] = bulks.splice(0, done === -1 ? bulks.length : done).slice(-1);
+      // Keep only the last of each run of finished requests, which bounds the list.
+      const needed = bulks.filter(({ isDone }, index) => !(isDone && bulks[index + 1]?.isDone));
+      bulks.splice(0, bulks.length, ...needed);
+      if (last !== undefined) await reader.finish(last.end);
+    });
+    const bulk = { end, sent, isDone: false };
+    bulks.push(bulk);
+    // Avoid an unhandled rejection. The promise is awaited below.
+    sent.catch(() => undefined);
+  };
+
+  while (!signal.aborted) {
+    const frames = await reader.read(BULK_BYTES);
+    const last = frames.at(-1);
+    if (last === undefined) continue;
+    send(frames, last.end);
+    // Count only unfinished requests: a failing line can be set aside only while later lines are being stored.
+    const inFlight = bulks.filter(({ isDone }) => !isDone).map(({ sent }) => sent);
+    if (inFlight.length >= MAX_CONCURRENT_BULKS) await untilAborted(Promise.race(inFlight), signal);
+    const waitMs = pauseMs ?? (bytesOf(frames) < BULK_BYTES / 2 ? LINGER_MS : 0);
+    if (waitMs > 0) await untilAborted(wait(waitMs, undefined, { signal }), signal);
+  }
+  await Promise.allSettled(bulks.map(({ sent }) => sent));
+}
+
+/** An index created without the template would permanently have the wrong field types. */
+async function waitForTemplate(options: SearchSenderOptions): Promise<void> {
+  const { client, templateEveryMs = TEMPLATE_EVERY_MS, signal, log } = options;
+  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });
+  while (!signal.aborted) {
+    try {
+      if (await client.hasTemplate()) return;
+      if (mayLog())
+        log.error('OpenSearch has no index template: lines stay queued until an operator runs picl-idp logs init');
+    } catch (error) {
+      if (!signal.aborted && mayLog())
+        log.warn({ err: error }, 'cannot check the OpenSearch index template: lines stay queued');
+    }
+    await untilAborted(wait(templateEveryMs, undefined, { signal }), signal);
+  }
+}
+
+function lineOf(
+  frame: QueuedFrame,
+  { oldest, newest }: { readonly oldest: number; readonly newest: number },
+): LineToStore | undefined {
+  const { id, writtenAt, members } = toLogDocument(frame);
+  if (writtenAt < oldest) return undefined;
+  // An instance with a skewed clock must not create an index for a future day.
+  return {
+    id,
+    writtenAt: writtenAt > newest ? frame.arrivedAt : writtenAt,
+    text: JSON.stringify(members),
+    source: frame,
+  };
+}
+
+function bytesOf(frames: readonly QueuedFrame[]): number {
+  return frames.reduce((bytes, { frame }) => bytes + frame.length, 0);
+}
+
+/** Awaits `work`, ignoring its error if `signal` has aborted. */
+async function untilAborted(work: Promise<unknown> | undefined, signal: AbortSignal): Promise<void> {
+  try {
+    await work;
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  }
+}

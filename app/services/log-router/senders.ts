@@ -1,0 +1,111 @@
+/** Starts the queue's consumers: OpenSearch, the S3 archive and CloudWatch. Each reads every line independently. */
+
+import { join } from 'node:path';
+import type { Environment } from '../../platform/config.ts';
+import type { Log } from '../../platform/log.ts';
+import { OBJECT_BYTES_MAX, sendToArchive } from './archive/send-to-archive.ts';
+import { openBucket } from './archive/store-object.ts';
+import { bucketUrl, createRequestSigner, findCredentials } from './aws-requests.ts';
+import type { LogRouterConfig } from './config.ts';
+import { openCloudWatch } from './metrics/cloudwatch.ts';
+import { sendMetrics } from './metrics/send-metrics.ts';
+import { openQueue, type Queue } from './queue/open-queue.ts';
+import { createSearchClient, type LineToStore } from './search/client.ts';
+import { createDelivery } from './search/deliver.ts';
+import { createRefusedLines } from './search/refused-lines.ts';
+import { MAX_CONCURRENT_BULKS, sendToSearch } from './search/send-to-search.ts';
+
+/** Size of the retry queue for lines that fail while OpenSearch accepts others. */
+const POSTPONED_BYTES_MAX = 2 ** 29;
+const POSTPONED_EVERY_MS = 5000;
+/** Limits an archive object to this fraction of the queue, because its lines occupy the queue until it is uploaded. */
+const MAX_OBJECT_FRACTION = 1 / 4;
+const LOOPBACK = ['127.0.0.1', '[::1]', 'localhost'];
+
+interface SendersOptions {
+  readonly config: LogRouterConfig;
+  readonly environment: Environment;
+  readonly queue: Queue;
+  readonly log: Log;
+}
+
+/**
+ * Starts the configured senders.
+ * @returns a function that stops them. Unfinished work is resent after the next start.
+ */
+export async function startSenders({ config, environment, queue, log }: SendersOptions): Promise<() => Promise<void>> {
+  const { LOG_ROUTER_NAME: name, LOG_ROUTER_QUEUE_FOLDER: folder, LOG_ROUTER_QUEUE_BYTES_MAX: queueBytes } = config;
+  const shutdown = new AbortController();
+  const common = { name, now: Date.now, signal: shutdown.signal, log };
+  const client = await openSearch(config);
+  const bucket = await openArchive(config, environment);
+  const cloudWatch = await openMetrics(config);
+  const search = await queue.openReader('search');
+  const archive = bucket && (await queue.openReader('archive'));
+  const metrics = cloudWatch && (await queue.openReader('metrics', { isWaitedFor: false }));
+
+  const refused = createRefusedLines(folder);
+  const retryQueue = await openQueue({
+    folder: join(folder, 'postponed'),
+    bytesMax: POSTPONED_BYTES_MAX,
+    spaceMsMax: 0,
+    now: Date.now,
+    log,
+  });
+  const postponed = await retryQueue.openReader('search');
+  const postpone = (lines: readonly LineToStore[]) => retryQueue.appendAgain(lines.map(({ source }) => source));
+  const deliver = createDelivery({ client, refused, postpone, log });
+  const toSearch = { ...common, client, deliver, daysKept: config.LOG_ROUTER_SEARCH_DAYS_KEPT };
+  // An unexpected error in a sender crashes the process, and systemd restarts it.
+  const running = [
+    sendToSearch({ ...toSearch, reader: search }),
+    // Lines that fail again are appended to the postponed queue again.
+    sendToSearch({ ...toSearch, reader: postponed, pauseMs: POSTPONED_EVERY_MS }),
+  ];
+  if (archive !== undefined && bucket !== undefined) {
+    const objectBytesMax = Math.min(OBJECT_BYTES_MAX, queueBytes * MAX_OBJECT_FRACTION);
+    running.push(sendToArchive({ ...common, reader: archive, bucket, folder, objectBytesMax }));
+  }
+  if (metrics !== undefined && cloudWatch !== undefined) {
+    const others = { search, ...(archive && { archive }) };
+    const { put } = cloudWatch;
+    running.push(sendMetrics({ ...common, reader: metrics, others, takeRefusedCount: refused.takeCount, put }));
+  }
+  return async () => {
+    shutdown.abort();
+    queue.wake();
+    retryQueue.wake();
+    await Promise.all([client.close(), bucket?.close()]);
+    cloudWatch?.close();
+    await Promise.all(running);
+    await retryQueue.close();
+  };
+}
+
+async function openSearch({ LOG_ROUTER_SEARCH_URL: url, LOG_ROUTER_SEARCH_REGION: region }: LogRouterConfig) {
+  const { protocol, hostname } = new URL(url);
+  // Requests are unsigned only for an OpenSearch on loopback, as in tests or on a box.
+  const isLocal = protocol === 'http:' && LOOPBACK.includes(hostname);
+  const sign = isLocal
+    ? undefined
+    : await createRequestSigner({ service: 'es', region, credentials: await findCredentials(), now: Date.now });
+  // One spare connection, so that no request waits for another.
+  return createSearchClient({ url, sign, connectionsMax: MAX_CONCURRENT_BULKS + 1 });
+}
+
+async function openArchive(config: LogRouterConfig, environment: Environment) {
+  const { LOG_ROUTER_ARCHIVE_BUCKET: name, LOG_ROUTER_REGION: region } = config;
+  if (name === undefined) return undefined;
+  const sign = await createRequestSigner({
+    service: 's3',
+    region,
+    credentials: await findCredentials(),
+    now: Date.now,
+  });
+  return openBucket({ url: bucketUrl(name, region, environment), sign });
+}
+
+async function openMetrics(config: LogRouterConfig) {
+  const { LOG_ROUTER_METRICS_NAMESPACE: namespace, LOG_ROUTER_REGION: region } = config;
+  return namespace === undefined ? undefined : openCloudWatch({ namespace, region });
+}

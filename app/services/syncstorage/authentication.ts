@@ -1,0 +1,111 @@
+/** Authenticates storage requests by verifying the token server's token and the request's Hawk MAC. */
+
+import type { FastifyRequest } from 'fastify';
+import { LRUCache } from 'lru-cache';
+import { openServiceToken } from '../../domain/assignments/service-token.ts';
+import { parseHawkHeader } from '../../platform/hawk/header.ts';
+import { portOf, verifyHawkMac, verifyHawkPayload } from '../../platform/hawk/mac.ts';
+import { pathPrefixOf } from '../../platform/path-prefix.ts';
+import { StorageRefused } from './errors.ts';
+import type { NodeSecret, NodeSecretsReader } from './node-secrets.ts';
+import type { RevokedUsers } from './store/revoked-users.ts';
+
+/** Token cache size. Tokens last about an hour, so this covers 1,000 users with several devices each. */
+const TOKEN_CACHE_SIZE = 5000;
+/**
+ * The methods denied to revoked tokens. Reads and deletes use no disk space, and the purge job deletes with such
+ * tokens.
+ */
+const UPLOADS: ReadonlySet<string> = new Set(['PUT', 'POST']);
+
+interface VerifiedToken {
+  readonly uid: number;
+  /** Seconds since the epoch. */
+  readonly expires: number;
+  readonly key: Buffer;
+  /** The secret that signed the token. The cache entry is invalid once that secret is removed. */
+  readonly signedBy: NodeSecret;
+  /** The node address that the client's MAC covers. */
+  readonly address: { readonly host: string; readonly port: number; readonly prefix: string };
+}
+
+interface AuthenticationOptions {
+  readonly secrets: NodeSecretsReader;
+  /** @default - no user is revoked */
+  readonly revoked?: Pick<RevokedUsers, 'has'>;
+  /** ms since the epoch */
+  readonly now: () => number;
+}
+
+/**
+ * Returns a function that authenticates a request and resolves to its uid, or throws StorageRefused 401. Call it before
+ * reading the body and again afterwards. The second call verifies the payload hash and detects a revocation during the
+ * upload.
+ */
+export function createAuthentication(options: AuthenticationOptions): (request: FastifyRequest) => Promise<number> {
+  const { secrets, revoked, now } = options;
+  const cache = new LRUCache<string, VerifiedToken>({ max: TOKEN_CACHE_SIZE });
+
+  const tokenOf = async (id: string): Promise<VerifiedToken> => {
+    const current = await secrets.current();
+    const cached = cache.get(id);
+    if (cached !== undefined && current.some((one) => isSame(one, cached.signedBy))) return cached;
+    const opened = verifyToken(id, current) ?? verifyToken(id, await secrets.renewed());
+    if (opened === undefined) throw unauthorized('the token is not signed with a secret of this node');
+    const { payload, key, signedBy } = opened;
+    const { uid, expires, node } = payload;
+    if (node !== signedBy.node) throw unauthorized(`the token is for ${String(node).slice(0, 100)}`);
+    if (!Number.isSafeInteger(uid) || typeof expires !== 'number') throw unauthorized('the token names no user');
+    const url = new URL(signedBy.node);
+    const address = { host: url.hostname, port: portOf(url), prefix: pathPrefixOf(signedBy.node) };
+    const token = { uid: uid as number, expires, key: Buffer.from(key), signedBy, address };
+    cache.set(id, token);
+    return token;
+  };
+
+  return async ({ headers, raw, body }) => {
+    const header = parseHawkHeader(headers.authorization ?? '');
+    if (header === undefined) throw unauthorized('no Hawk header');
+    const { uid, expires, key, address } = await tokenOf(header.id);
+    if (expires <= now() / 1000) throw unauthorized('the token has expired');
+    const { method = '', url: path = '' } = raw;
+    // Restore the path prefix, which clients sign but a proxy may strip.
+    const { host, port, prefix } = address;
+    const resource = path.startsWith(`${prefix}/`) ? path : prefix + path;
+    if (!verifyHawkMac(key, header, { method, resource, host, port }))
+      throw unauthorized('the signature does not match the request: check that clients use the configured public URL');
+    if (!isSignedBody(header.hash, { contentType: headers['content-type'] ?? '', body }))
+      throw unauthorized('the body does not match the payload hash in the Hawk header');
+    if (UPLOADS.has(method) && revoked?.has(uid) === true)
+      throw unauthorized('the token is revoked: its account was deleted, or has a new uid');
+    return uid;
+  };
+}
+
+/** Most clients send no payload hash, so none is required. */
+function isSignedBody(
+  hash: string | undefined,
+  { contentType, body }: { contentType: string; body: unknown },
+): boolean {
+  const isRead = typeof body === 'string' || body instanceof Uint8Array;
+  return hash === undefined || hash === '' || !isRead || verifyHawkPayload(hash, { contentType, body });
+}
+
+/**
+ * Verifies the token against each secret. Nodes may share a secret, so a match for the token's own node is preferred.
+ */
+function verifyToken(id: string, secrets: readonly NodeSecret[]) {
+  const opened = secrets.flatMap((signedBy) => {
+    const token = openServiceToken(id, signedBy.secret);
+    return token === undefined ? [] : [{ ...token, signedBy }];
+  });
+  return opened.find(({ payload, signedBy }) => payload.node === signedBy.node) ?? opened[0];
+}
+
+function isSame(one: NodeSecret, other: NodeSecret): boolean {
+  return one.node === other.node && one.secret === other.secret;
+}
+
+function unauthorized(message: string): StorageRefused {
+  return new StorageRefused(message, { statusCode: 401 });
+}

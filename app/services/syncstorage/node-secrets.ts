@@ -1,0 +1,60 @@
+/**
+ * Caches this storage node's secrets and reloads them periodically, so that rotation and revocation need no restart.
+ */
+
+import { secretsOf } from '../../domain/assignments/node-secrets.ts';
+import type { SigningSecret } from '../../domain/assignments/signing-secret.ts';
+import type { Log } from '../../platform/log.ts';
+
+const CACHE_TTL_MS = 10_000;
+/** Minimum interval between reloads triggered by unrecognized tokens. */
+const MIN_RELOAD_INTERVAL_MS = 1000;
+
+/** A token signing secret and the node address for which it is valid. */
+export interface NodeSecret {
+  readonly node: string;
+  readonly secret: string;
+}
+
+export interface NodeSecretsReader {
+  /** Returns all valid secrets. @throws the read error, if the secrets have never been read successfully */
+  current(): Promise<readonly NodeSecret[]>;
+  /** Like `current`, but with a shorter cache lifetime. Use it when no current secret matches a token. */
+  renewed(): Promise<readonly NodeSecret[]>;
+}
+
+interface NodeSecretsOptions {
+  /** The addresses of the node. */
+  readonly nodes: readonly string[];
+  readonly readSecret: () => Promise<SigningSecret>;
+  /** A clock in ms, which may be monotonic. */
+  readonly now: () => number;
+  readonly log: Log;
+}
+
+export function createNodeSecrets({ nodes, readSecret, now, log }: NodeSecretsOptions): NodeSecretsReader {
+  let cached: readonly NodeSecret[] | undefined;
+  let readAt = Number.NEGATIVE_INFINITY;
+  let reading: Promise<void> | undefined;
+  const read = async () => {
+    try {
+      const { nodeSecrets } = await readSecret();
+      cached = nodes.flatMap((node) => secretsOf(nodeSecrets, node).map((secret) => ({ node, secret })));
+    } catch (error) {
+      // Fail rather than return no secrets, because a 401 makes mobile clients discard their sync state.
+      if (cached === undefined) throw error;
+      log.error({ err: error }, 'failed to reload the storage node secrets: using the cached ones');
+    } finally {
+      readAt = now();
+      reading = undefined;
+    }
+  };
+  const notOlderThan = async (maxAgeMs: number) => {
+    if (cached === undefined || now() - readAt >= maxAgeMs) {
+      reading ??= read();
+      await reading;
+    }
+    return cached ?? [];
+  };
+  return { current: () => notOlderThan(CACHE_TTL_MS), renewed: () => notOlderThan(MIN_RELOAD_INTERVAL_MS) };
+}

@@ -1,0 +1,133 @@
+/** Parses and validates the records in upload bodies. */
+
+import { badRequest, StorageRefused } from '../errors.ts';
+import { BOUNDS, LIMITS } from '../limits.ts';
+import type { RecordChange } from '../store/writer.ts';
+import { checkJsonShape } from './json-shape.ts';
+import { isRecordId } from './selection.ts';
+
+const SORTINDEX_MAX = 999_999_999;
+const TTL_MAX = 999_999_999;
+/** Clients send back the `modified` and `collection` that they read; both are ignored. */
+const FIELDS = new Set(['id', 'payload', 'sortindex', 'ttl', 'modified', 'collection']);
+const TYPES = ['application/json', 'text/plain', 'application/newlines'];
+const LINES = 'application/newlines';
+/** Matches an all-zero IV, which means that the client did not encrypt its keys properly. */
+const ZERO_IV = /"IV":\s*"AAAAAAAAAAAAAAAAAAAAAA=="/;
+
+/** The records of an upload. */
+export interface Upload {
+  readonly accepted: readonly RecordChange[];
+  /** The reason for each rejected record, by id. */
+  readonly failed: ReadonlyMap<string, string>;
+  /** Total size of the accepted payloads. */
+  readonly bytes: number;
+}
+
+/** Returns the media type without parameters. @throws StorageRefused 415 */
+export function readContentType(header: string | undefined, { isList }: { isList: boolean }): string {
+  const type = (header ?? TYPES[0] ?? '').split(';', 1)[0]?.trim().toLowerCase() ?? '';
+  if (!TYPES.includes(type) || (type === LINES && !isList))
+    throw new StorageRefused(`Content-Type: got "${type}", allowed: ${TYPES.join(', ')}`, { statusCode: 415 });
+  return type;
+}
+
+/**
+ * Parses a list of records. A record with an invalid field fails without affecting the others.
+ * @throws StorageRefused if the list is malformed, or an id is missing or duplicated
+ */
+export function readUpload(body: string, { type, collection }: { type: string; collection: string }): Upload {
+  checkJsonShape(body);
+  const items = type === LINES ? readLines(body) : readJson(body);
+  if (!Array.isArray(items)) throw badRequest('the body is not a list of records', 'invalidRecord');
+  if (items.length > BOUNDS.uploadRecords)
+    throw badRequest(
+      `the body has over ${BOUNDS.uploadRecords} records, allowed: ${LIMITS.max_post_records}`,
+      'tooLarge',
+    );
+  const ids = items.map(idOf);
+  if (new Set(ids).size !== ids.length) throw badRequest('duplicate record id', 'invalidRecord');
+  const accepted: RecordChange[] = [];
+  const failed = new Map<string, string>();
+  let bytes = 0;
+  let isFull = false;
+  for (const [index, item] of items.entries()) {
+    const id = ids[index] ?? '';
+    const change = readRecord(item as object, { id, collection });
+    if (typeof change === 'string') {
+      failed.set(id, change);
+      continue;
+    }
+    const size = payloadBytes(change);
+    isFull ||= bytes + size > LIMITS.max_post_bytes;
+    if (isFull) failed.set(id, 'retry bytes');
+    else if (accepted.length === LIMITS.max_post_records) failed.set(id, 'retry bso');
+    else {
+      accepted.push(change);
+      bytes += size;
+    }
+  }
+  return { accepted, failed, bytes };
+}
+
+/** Parses a single record whose id comes from the path. @throws StorageRefused */
+export function readOneRecord(body: string, { id, collection }: { id: string; collection: string }): RecordChange {
+  checkJsonShape(body);
+  const item = readJson(body);
+  if (typeof item !== 'object' || item === null || Array.isArray(item))
+    throw badRequest('the body is not a record', 'invalidRecord');
+  const change = readRecord(item, { id, collection });
+  if (typeof change === 'string') throw badRequest(change, 'invalidRecord');
+  if (payloadBytes(change) > LIMITS.max_record_payload_bytes)
+    throw new StorageRefused('the payload is too large', { statusCode: 413, reason: 'tooLarge' });
+  return change;
+}
+
+function payloadBytes({ payload }: RecordChange): number {
+  return payload === undefined ? 0 : Buffer.byteLength(payload);
+}
+
+function readLines(body: string): unknown {
+  return body === ''
+    ? []
+    : body
+        .replace(/\n$/, '')
+        .split('\n', BOUNDS.uploadRecords + 1)
+        .map(readJson);
+}
+
+function readJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    throw badRequest('the body is not JSON', 'invalidRecord');
+  }
+}
+
+/** Accepts any string, so that a record with an invalid id can be reported as failed under that id. */
+function idOf(item: unknown): string {
+  const id = typeof item === 'object' && item !== null ? (item as { id?: unknown }).id : undefined;
+  if (typeof id !== 'string') throw badRequest('a record has no id', 'invalidRecord');
+  return id;
+}
+
+/** @returns the parsed record, or an error message */
+function readRecord(item: object, { id, collection }: { id: string; collection: string }): RecordChange | string {
+  const { id: ownId, payload, sortindex, ttl } = item as Readonly<Record<string, unknown>>;
+  const unknown = Object.keys(item).find((name) => !FIELDS.has(name));
+  if (unknown !== undefined) return `unknown field ${unknown.slice(0, 32)}`;
+  // Treat null as absent. Older mobile clients send it to mean no expiry, and other clients send it as the id in a PUT.
+  if (!isRecordId(id) || (ownId ?? id) !== id) return 'invalid id';
+  if (!(payload === undefined || payload === null || typeof payload === 'string')) return 'invalid payload';
+  if (!isAbsentOrWithin(sortindex, -SORTINDEX_MAX, SORTINDEX_MAX)) return 'invalid sortindex';
+  if (!isAbsentOrWithin(ttl, 0, TTL_MAX)) return 'invalid ttl';
+  if (collection === 'crypto' && ZERO_IV.test(payload ?? ''))
+    throw badRequest('the keys are not properly encrypted', 'invalidRecord');
+  return { id, payload: payload ?? undefined, sortindex: sortindex ?? undefined, ttl: ttl ?? undefined };
+}
+
+function isAbsentOrWithin(value: unknown, min: number, max: number): value is number | null | undefined {
+  return (
+    value === undefined || value === null || (Number.isInteger(value) && Number(value) >= min && Number(value) <= max)
+  );
+}

@@ -1,0 +1,151 @@
+/** Routes that read a single record or list a collection. */
+
+import { Readable } from 'node:stream';
+import type { FastifyRequest } from 'fastify';
+import { NoSuchRecord, StorageRefused } from '../errors.ts';
+import { checkConditions } from '../requests/conditions.ts';
+import { readListRequest, writeOffset } from '../requests/selection.ts';
+import { LAST_MODIFIED, recordText, sendJson } from '../responses.ts';
+import type { Page, PageOptions, Position } from '../store/lists.ts';
+import type { Steps } from '../store/steps.ts';
+import { timeText } from '../times.ts';
+import { collectionOf, idOf, queryOf, type RouteOptions, type UserRequest, type UserRoutes } from './routes.ts';
+
+/** Delimiters of the two list formats: a JSON array and newline-delimited JSON. */
+const FORMATS = {
+  'application/json': { open: '[', between: ',', afterEach: '', close: ']' },
+  'application/newlines': { open: '', between: '', afterEach: '\n', close: '' },
+} as const;
+const NO_RECORDS: Page = { records: [], next: undefined };
+
+/** Reads the page of a selection that follows a position. */
+type ReadPage = (after: Position | undefined, options: PageOptions) => Page;
+
+export function readingRoutes({ reader, report }: RouteOptions): UserRoutes {
+  return {
+    'GET /storage/:collection/:id': (request, reply, { uid }) => {
+      const record = reader.record({ uid, collection: collectionOf(request) }, idOf(request));
+      checkConditions(request, record?.modified ?? 0);
+      if (record === undefined) throw new NoSuchRecord();
+      return sendJson(reply, record.modified, recordText(record));
+    },
+    *'GET /storage/:collection'(request, reply, user) {
+      const type = acceptedType(request);
+      const { selection, limit, skip, isFull } = readListRequest(queryOf(request));
+      const target = { uid: user.uid, collection: collectionOf(request) };
+      const lastModified = reader.collectionModified(target);
+      checkConditions(request, lastModified);
+      // Exclude records that change during streaming, because they are newer than the response's `X-Last-Modified`.
+      const older = Math.min(selection.older ?? Number.MAX_SAFE_INTEGER, lastModified + 1);
+      const readUntil =
+        (until?: Position): ReadPage =>
+        (after, options) =>
+          reader.page(target, { ...selection, older, after, until }, options);
+      const read = readUntil();
+      const after = skip === 0 ? selection.after : yield* seek(read, undefined, skip);
+      const isEmpty = limit === 0 || (skip > 0 && after === undefined);
+      const last = isEmpty ? undefined : yield* lastWithin(read, after, limit);
+      if (last !== undefined) reply.header('x-weave-next-offset', writeOffset(last));
+      // Stop at the advertised offset even if records expire or change meanwhile. Otherwise the next page would repeat
+      // some.
+      const list = createList(isEmpty ? () => NO_RECORDS : readUntil(last), { after, limit, isFull, type });
+      const first = list.next();
+      reply.header(LAST_MODIFIED, timeText(lastModified)).type(type);
+      // Send the count only for a single page. No client reads it, so counting a longer list is not worth the delay.
+      if (list.isDone) return reply.header('x-weave-records', list.count).send(first);
+      const stream = streamOf(list, { first, user }).on('error', (error) => {
+        // If the headers have not been sent yet, Fastify sends the error response.
+        if (!reply.raw.headersSent || user.slot.isReleased()) return;
+        report({ request, reason: error.message, error: error instanceof StorageRefused ? undefined : error });
+      });
+      return reply.send(stream);
+    },
+  };
+}
+
+/** @returns the position of the record that is `count` places after a position; undefined if there are fewer */
+function* seek(read: ReadPage, start: Position | undefined, count: number): Steps<Position | undefined> {
+  let [after, left] = [start, count];
+  for (;;) {
+    const { records, next } = read(after, { limit: left, withPayloads: false });
+    [after, left] = [next, left - records.length];
+    if (after === undefined || left === 0) return after;
+    yield;
+  }
+}
+
+/** @returns the position of the last record within the limit; undefined if the limit leaves none out */
+function* lastWithin(
+  read: ReadPage,
+  after: Position | undefined,
+  limit: number | undefined,
+): Steps<Position | undefined> {
+  const last = limit === undefined ? undefined : yield* seek(read, after, limit);
+  return last === undefined || (yield* seek(read, last, 1)) === undefined ? undefined : last;
+}
+
+interface ListOptions {
+  readonly after: Position | undefined;
+  readonly limit: number | undefined;
+  readonly isFull: boolean;
+  readonly type: keyof typeof FORMATS;
+}
+
+/** Serializes a list incrementally. Each call to `next` returns one page. */
+function createList(read: ReadPage, { after: start, limit = Number.MAX_SAFE_INTEGER, isFull, type }: ListOptions) {
+  const { open, between, afterEach, close } = FORMATS[type];
+  let after = start;
+  let opening: string = open;
+  const list = {
+    count: 0,
+    isDone: false,
+    next: (): string => {
+      const { records, next } = read(after, { limit: limit - list.count, withPayloads: isFull });
+      const texts = records.map((record) => (isFull ? recordText(record) : JSON.stringify(record.id)) + afterEach);
+      const before = list.count > 0 && records.length > 0 ? between : opening;
+      [after, opening] = [next, ''];
+      list.count += records.length;
+      list.isDone = next === undefined || list.count === limit;
+      return before + texts.join(between) + (list.isDone ? close : '');
+    },
+  };
+  return list;
+}
+
+/** Streams the list with backpressure, so that a response buffers only one page however slow the client is. */
+function streamOf(list: ReturnType<typeof createList>, start: { first: string; readonly user: UserRequest }): Readable {
+  const { slot, inTurn } = start.user;
+  function* nextText(): Steps<string> {
+    for (;;) {
+      const text = list.next();
+      if (text !== '' || list.isDone) return text;
+      yield;
+    }
+  }
+  const push = (text: string) => {
+    slot.waitForClient(Buffer.byteLength(text));
+    if (text !== '') stream.push(text);
+    if (list.isDone) stream.push(null);
+  };
+  const stream = new Readable({
+    highWaterMark: 0,
+    read: () => {
+      slot.waitForClient(0);
+      slot.work();
+      const { first } = start;
+      start.first = '';
+      (first === '' ? inTurn(nextText) : Promise.resolve(first)).then(push).catch((error) => stream.destroy(error));
+    },
+  });
+  return stream;
+}
+
+function acceptedType({ headers }: FastifyRequest): keyof typeof FORMATS {
+  const accept = headers.accept || '*/*';
+  const types = accept.split(',').map((one) => one.split(';', 1)[0]?.trim().toLowerCase() ?? '');
+  if (types.some((type) => ['*/*', 'application/*', 'application/json'].includes(type))) return 'application/json';
+  if (types.includes('application/newlines')) return 'application/newlines';
+  throw new StorageRefused(`Accept: got "${accept.slice(0, 100)}", allowed: ${Object.keys(FORMATS).join(', ')}`, {
+    statusCode: 406,
+  });
+}

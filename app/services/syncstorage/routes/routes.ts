@@ -1,0 +1,62 @@
+/** Types and parameter parsers shared by the storage routes. */
+
+import type { FastifyReply, FastifyRequest } from 'fastify';
+import { StorageRefused } from '../errors.ts';
+import type { ReportFailure } from '../failure-log.ts';
+import type { Slot } from '../in-flight.ts';
+import { isRecordId } from '../requests/selection.ts';
+import type { Batches } from '../store/batches.ts';
+import type { Cleaner } from '../store/cleaner.ts';
+import type { StorageReader } from '../store/reader.ts';
+import type { Steps } from '../store/steps.ts';
+import type { StorageWriter } from '../store/writer.ts';
+
+export interface StorageServerOptions {
+  readonly reader: StorageReader;
+  readonly writer: StorageWriter;
+  readonly batches: Batches;
+  readonly cleaner: Cleaner;
+  /** The per-user quota, or undefined for no limit. */
+  readonly quotaBytes: number | undefined;
+}
+
+export interface RouteOptions extends StorageServerOptions {
+  readonly report: ReportFailure;
+}
+
+/** A request that was authenticated and admitted. */
+export interface UserRequest {
+  readonly uid: number;
+  readonly slot: Slot;
+  /** Schedules more work on the user's queue, such as the next page of a streamed response. */
+  inTurn<Result>(work: () => Steps<Result>): Promise<Result>;
+}
+
+/**
+ * Route handlers, keyed by method and path relative to the user's endpoint. A handler runs only for the authenticated
+ * user, and each user's requests are serialized. Long-running handlers are generators.
+ */
+export type UserRoutes = Readonly<
+  Record<string, (request: FastifyRequest, reply: FastifyReply, user: UserRequest) => FastifyReply | Steps<unknown>>
+>;
+
+const COLLECTION = /^[\w.-]{1,32}$/;
+
+/** @throws StorageRefused 404 for an invalid collection name */
+export function collectionOf({ params }: FastifyRequest): string {
+  const { collection = '' } = params as { collection?: string };
+  if (!COLLECTION.test(collection)) throw new StorageRefused('no such collection', { statusCode: 404 });
+  return collection;
+}
+
+/** @throws StorageRefused 404 for an invalid record id */
+export function idOf({ params }: FastifyRequest): string {
+  const { id = '' } = params as { id?: string };
+  if (!isRecordId(id)) throw new StorageRefused('the path has an invalid record id', { statusCode: 404 });
+  return id;
+}
+
+export function queryOf({ raw: { url = '' } }: FastifyRequest): URLSearchParams {
+  const start = url.indexOf('?');
+  return new URLSearchParams(start < 0 ? '' : url.slice(start));
+}

@@ -1,0 +1,170 @@
+/** The HTTP server of the storage service. */
+
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http-server.ts';
+import { createLogThrottle, type Log } from '../../platform/log.ts';
+import { readReleaseVersion } from '../../platform/version.ts';
+import { signatureErrorOf } from './call-signature.ts';
+import { boundConnections } from './connections.ts';
+import { NoSuchRecord, REASONS, StorageRefused, unavailable } from './errors.ts';
+import { createFailureLog, type Failure } from './failure-log.ts';
+import { LIMITS } from './limits.ts';
+import { createBodyPacing } from './requests/body.ts';
+import { LAST_MODIFIED, TIMESTAMP } from './responses.ts';
+import type { StorageServerOptions } from './routes/routes.ts';
+import { registerServiceCalls, type ServiceCalls } from './service-calls.ts';
+import type { StorageHealth } from './store/health.ts';
+import { hundredthsOf, timeText } from './times.ts';
+import { registerUserRoutes } from './user-routes.ts';
+
+/** Without `Retry-After`, clients back off for up to 30 minutes after a 503. */
+const RETRY_AFTER_SECONDS = 10;
+/**
+ * A 404 for one of these paths makes clients wipe their server data. They fail to match a route only if a proxy
+ * rewrites paths.
+ */
+const WIPE_ON_404_PATHS = /\/(?:info\/collections|storage\/(?:meta\/global|crypto\/keys))\/?(?:\?|$)/;
+/** Allows a 2.5 MB upload over a slow connection. A client would retry a timed-out upload indefinitely. */
+const REQUEST_TIMEOUT_MS = 120_000;
+const HEALTH_LOG_EVERY_MS = 10_000;
+/** Body limit for dbwriter calls. Uploads have a separate limit. */
+const CALL_BYTES_MAX = 65_536;
+
+interface ServerOptions extends StorageServerOptions {
+  readonly log: Log;
+  readonly health: StorageHealth;
+  /** Triggers garbage collection if needed. Called after potentially large allocations. */
+  readonly boundGarbage: () => void;
+  /** Authenticates a request and returns its uid. */
+  readonly authenticate: (request: FastifyRequest) => Promise<number>;
+  /** The addresses of the node, the current one last. */
+  readonly addresses: readonly string[];
+  /** ms since the epoch */
+  readonly now: () => number;
+  /** Settings of the internal API, or undefined to disable it. */
+  readonly serviceCalls?: ServiceCalls | undefined;
+  readonly drainMs: number;
+  readonly tls?: HttpServerOptions['tls'];
+}
+
+export function createStorageServer(options: ServerOptions): FastifyInstance {
+  const { log, now, drainMs, tls, reader, health, boundGarbage } = options;
+  const clock = () => timeText(hundredthsOf(now()));
+  const { report, summarize } = createFailureLog(log, now);
+  const app = createHttpServer({
+    bodyBytesMax: CALL_BYTES_MAX,
+    requestMsMax: REQUEST_TIMEOUT_MS,
+    drainMs,
+    tls,
+    answerUnroutable: (_error, _request, reply) => {
+      report({ statusCode: 404, reason: 'the path cannot be decoded' });
+      sendError(reply.header(TIMESTAMP, clock()), new StorageRefused('no such path', { statusCode: 404 }));
+    },
+    malformedAnswer: { headers: () => ({ [TIMESTAMP]: clock() }), body: '0' },
+  });
+  const connections = boundConnections(app.server, (reason) => report({ reason }));
+  const paceBody = createBodyPacing(boundGarbage);
+  app.server.on('connection', boundGarbage);
+  app.server.on('clientError', ({ code }: NodeJS.ErrnoException) => {
+    if (code !== 'ECONNRESET') report({ reason: `the request is malformed or incomplete: ${code}` });
+  });
+  app.addHook('onClose', async () => summarize());
+  app.decorateRequest('user', undefined);
+  app.removeAllContentTypeParsers();
+  // Routes read a body themselves, once the request is admitted.
+  app.addContentTypeParser('*', (_request, _body, done) => done(null));
+  app.addHook('onRequest', (request, _reply, done) => {
+    // Routes parse the query themselves. Fastify's copy of a long one is many times its size.
+    request.query = undefined;
+    boundGarbage();
+    done(request.is404 ? unknownPath(request, options.addresses) : undefined);
+  });
+  app.addHook('onSend', (request, reply, _payload, done) => {
+    if (isCostlyToDrain(request)) reply.header('connection', 'close');
+    // Discarding an unread body also costs time and memory.
+    if (!request.raw.complete && 'content-length' in request.headers) paceBody(request.raw);
+    if (!reply.hasHeader(TIMESTAMP)) {
+      const lastModified = Math.round(100 * Number(reply.getHeader(LAST_MODIFIED) ?? 0));
+      reply.header(TIMESTAMP, timeText(Math.max(hundredthsOf(now()), lastModified)));
+    }
+    done();
+  });
+  app.addHook('onError', (request, _reply, error, done) => {
+    health.noteFailure(error);
+    const failure = failureOf(error);
+    if (failure !== undefined) report({ ...failure, request });
+    done();
+  });
+  app.setErrorHandler((error, _request, reply) => sendError(reply, toStorageError(error)));
+  const mayLogHealth = createLogThrottle({ everyMs: HEALTH_LOG_EVERY_MS, now });
+  const version = readReleaseVersion();
+  registerProbes(app, {
+    version,
+    heartbeat: async () => {
+      reader.userModified(0);
+      health.check();
+    },
+    describe: (error) => {
+      if (error !== undefined && mayLogHealth()) log.error({ err: error }, 'the records cannot be read or written');
+      const state = error === undefined ? 'Ok' : 'Err';
+      return { status: state, database: state, version: version.version };
+    },
+  });
+  const { serviceCalls } = options;
+  if (serviceCalls !== undefined)
+    app.register(async (calls) => {
+      calls.addHook('onRequest', (request, reply, done) => {
+        const reason = signatureErrorOf(request, serviceCalls);
+        if (reason === undefined) return done();
+        report({ request, statusCode: 401, reason });
+        reply.code(401).send({ error: reason });
+      });
+      registerServiceCalls(calls, { ...options, ...serviceCalls });
+    });
+  registerUserRoutes(app, { ...options, connections, report, paceBody });
+  return app;
+}
+
+function unknownPath({ url }: FastifyRequest, addresses: readonly string[]): StorageRefused {
+  return WIPE_ON_404_PATHS.test(url)
+    ? unavailable(`a proxy changes the paths below ${addresses.at(-1)}`)
+    : new StorageRefused('no such path', { statusCode: 404 });
+}
+
+/**
+ * Whether the unread remainder of the body is chunked or oversized. Node drains it so that the client can read the
+ * response, which is expensive in those cases.
+ */
+function isCostlyToDrain({ raw, headers }: FastifyRequest): boolean {
+  const isCostly = 'transfer-encoding' in headers || Number(headers['content-length']) > LIMITS.max_request_bytes;
+  return isCostly && !raw.complete;
+}
+
+/** @returns undefined for the outcomes of an ordinary sync */
+function failureOf(thrown: unknown): Failure | undefined {
+  const { statusCode, message: reason } = toStorageError(thrown);
+  if (thrown instanceof NoSuchRecord || statusCode === 304) return undefined;
+  return { statusCode, reason, error: statusCode >= 500 && !(thrown instanceof StorageRefused) ? thrown : undefined };
+}
+
+/**
+ * Maps an error to a response. Server errors become 503 with `Retry-After`, because a single 500 makes Firefox back off
+ * for up to 30 minutes.
+ */
+function toStorageError(thrown: unknown): StorageRefused {
+  if (thrown instanceof StorageRefused) return thrown;
+  const { statusCode = 503, message } = thrown as { statusCode?: number; message: string };
+  if (statusCode === 413) return new StorageRefused(message, { statusCode, reason: 'tooLarge' });
+  if (statusCode === 401 || statusCode === 415) return new StorageRefused(message, { statusCode });
+  return new StorageRefused(message, { statusCode: statusCode < 500 ? 400 : 503 });
+}
+
+function sendError(reply: FastifyReply, { statusCode, reason, lastModified }: StorageRefused): FastifyReply {
+  if (lastModified !== undefined) reply.header(LAST_MODIFIED, timeText(lastModified));
+  if (statusCode === 503) reply.header('retry-after', RETRY_AFTER_SECONDS);
+  if (statusCode === 401) reply.header('www-authenticate', 'Hawk');
+  reply.code(statusCode);
+  return statusCode === 304 || statusCode === 412
+    ? reply.send()
+    : reply.type('application/json').send(String(REASONS[reason]));
+}

@@ -1,0 +1,148 @@
+/**
+ * Removes expired and deleted records in the background. It works in small steps, because each step blocks all
+ * requests.
+ */
+
+import { performance } from 'node:perf_hooks';
+import type { DatabaseSync, SQLInputValue } from 'node:sqlite';
+import type { Log } from '../../../platform/log.ts';
+import { BATCH_LIFETIME, ID_BYTE_COST, RECORD_BYTES, SHORT_ID_BYTES } from './batches.ts';
+import { checkpointIfShort } from './checkpoints.ts';
+import { prepareCommitStep } from './commits.ts';
+import { firstStepOf, inTransaction, STEP_RECORDS, type Steps } from './steps.ts';
+
+/** Pages to release per incremental vacuum. SQLite searches its freelist for each page. */
+const VACUUM_PAGES_PER_STEP = 64;
+/** 2 MiB. The next checkpoint truncates all released pages, and blocks the event loop in proportion to their number. */
+const TRUNCATED_PAGES_MAX = 512;
+/** Delay between steps, which gives requests priority. */
+const PAUSE_MS = 20;
+const CLEANUP_INTERVAL_MS = 60_000;
+/**
+ * Cleanup is postponed above this event loop utilization, or it would use up the gaps that long requests leave for
+ * other users.
+ */
+const BUSY_UTILIZATION = 0.5;
+/** Ensures that cleanup still progresses under constant load. */
+const POSTPONEMENTS_MAX = 25;
+
+export interface Cleaner {
+  /** Runs one cleanup step. @returns whether more work may remain */
+  clean(): boolean;
+  /** Removes the records of a user's deleted collections until that many bytes of quota are freed, or none is left. */
+  reclaim(uid: number, bytes: number): Steps;
+}
+
+/** @param isBusy whether the event loop was busy since the last call */
+export function startCleaning(cleaner: Cleaner, log: Log, isBusy = createBusyCheck()): { stop(): void } {
+  let timer: NodeJS.Timeout;
+  let postponements = 0;
+  const next = () => {
+    postponements = isBusy() && postponements < POSTPONEMENTS_MAX ? postponements + 1 : 0;
+    let pauseMs = CLEANUP_INTERVAL_MS;
+    try {
+      if (postponements > 0 || cleaner.clean()) pauseMs = PAUSE_MS;
+    } catch (error) {
+      log.error({ err: error }, 'failed to clean up deleted and expired records');
+    }
+    // Reset the measurement, so that this step's time does not count as load.
+    isBusy();
+    timer = setTimeout(next, pauseMs);
+  };
+  timer = setTimeout(next, CLEANUP_INTERVAL_MS);
+  return { stop: () => clearTimeout(timer) };
+}
+
+function createBusyCheck(): () => boolean {
+  let last = performance.eventLoopUtilization();
+  return () => {
+    const before = last;
+    last = performance.eventLoopUtilization();
+    return performance.eventLoopUtilization(last, before).utilization > BUSY_UTILIZATION;
+  };
+}
+
+/** @param now hundredths of a second since the epoch */
+export function createCleaner(database: DatabaseSync, now: () => number): Cleaner {
+  const applyCommitStep = prepareCommitStep(database);
+  const deleteExpired = prepareDeletion(database, 'records', 'expires <= ?');
+  const deleteOfCollection = prepareDeletion(database, 'records', 'collection = ?');
+  const deleteOfBatch = prepareDeletion(database, 'batchRecords', 'batch = ?');
+  const deletedOfAnyUser = database.prepare('SELECT number FROM deletedCollections LIMIT 1');
+  const deletedOfUser = database.prepare('SELECT number FROM deletedCollections WHERE uid = ? LIMIT 1');
+  const forgetCollection = database.prepare('DELETE FROM deletedCollections WHERE number = ?');
+  // A committed batch may extend the life of a record that has expired since the commit.
+  const expiryTime = database.prepare(
+    "SELECT min(?1, ifnull(min(committedAt), ?1)) AS time FROM batches WHERE state = 'committed'",
+  );
+  const oldBatch = database.prepare(
+    "SELECT id FROM batches WHERE startedAt <= ? AND state != 'committed' ORDER BY startedAt LIMIT 1",
+  );
+  const discardBatch = database.prepare("UPDATE batches SET state = 'discarded' WHERE id = ?");
+  const forgetBatch = database.prepare('DELETE FROM batches WHERE id = ?');
+  const pageCount = database.prepare('PRAGMA page_count');
+
+  const cleanExpired = () => !deleteExpired(Number(expiryTime.get(now())?.['time'])).isDone;
+  const cleanCollection = (number: number) => {
+    const { bytes, isDone } = deleteOfCollection(number);
+    if (isDone) forgetCollection.run(number);
+    return bytes;
+  };
+  const cleanAnyCollection = () => {
+    const number = deletedOfAnyUser.get()?.['number'];
+    if (number !== undefined) cleanCollection(Number(number));
+    return number !== undefined;
+  };
+  const cleanBatch = () => {
+    const id = oldBatch.get(now() - BATCH_LIFETIME)?.['id'];
+    if (typeof id !== 'string') return false;
+    (deleteOfBatch(id).isDone ? forgetBatch : discardBatch).run(id);
+    return true;
+  };
+  let pagesToTruncate = 0;
+  const shrinkFile = () => {
+    if (pagesToTruncate >= TRUNCATED_PAGES_MAX) {
+      // While a backup prevents the checkpoint, shrinking waits for the next round of cleaning.
+      if (!checkpointIfShort(database)) return false;
+      pagesToTruncate = 0;
+      return true;
+    }
+    const before = Number(pageCount.get()?.['page_count']);
+    database.exec(`PRAGMA incremental_vacuum(${VACUUM_PAGES_PER_STEP})`);
+    const freed = before - Number(pageCount.get()?.['page_count']);
+    pagesToTruncate += freed;
+    return freed > 0;
+  };
+
+  return {
+    clean: () => {
+      const isMore = inTransaction(database, () => [cleanExpired(), cleanAnyCollection(), cleanBatch()].includes(true));
+      // Also finish commits that a crash interrupted. Otherwise they would wait for the user's next request.
+      return isMore || applyCommitStep() || shrinkFile();
+    },
+    *reclaim(uid, bytes) {
+      for (let freed = 0; freed < bytes; ) {
+        const number = deletedOfUser.get(uid)?.['number'];
+        if (number === undefined) return;
+        freed += inTransaction(database, () => cleanCollection(Number(number)));
+        yield;
+      }
+    },
+  };
+}
+
+/** @returns a function that deletes one step of matching rows, and returns their bytes as the quota counts them */
+function prepareDeletion(database: DatabaseSync, table: string, where: string) {
+  const find = database.prepare(
+    `SELECT rowid AS row, ifnull(octet_length(payload), 0) + ${RECORD_BYTES} + ${ID_BYTE_COST} * max(0, length(id) - ${SHORT_ID_BYTES}) AS bytes
+     FROM ${table} WHERE ${where} LIMIT ${STEP_RECORDS}`,
+  );
+  const remove = database.prepare(`DELETE FROM ${table} WHERE rowid = ?`);
+  return (value: SQLInputValue): { readonly bytes: number; readonly isDone: boolean } => {
+    const found = find.all(value) as unknown as readonly { readonly row: number; readonly bytes: number }[];
+    const step = firstStepOf(found);
+    for (const { row } of step) remove.run(row);
+    const isDone = step.length === found.length && found.length < STEP_RECORDS;
+    return { bytes: step.reduce((sum, { bytes }) => sum + bytes, 0), isDone };
+  };
+}

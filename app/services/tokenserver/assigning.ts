@@ -1,0 +1,84 @@
+/** Resolves a user's storage node. The common case is a single read, and any change goes through a dbwriter. */
+
+import { decideUser, type UserClaims } from '../../domain/assignments/decide-user.ts';
+import type { Count } from '../../platform/metrics.ts';
+import type { Assignment, AssignmentReader } from '../../storage/assignment-ports.ts';
+import type { AssignmentWriter } from '../../storage/commands/table.ts';
+import { StoreUnavailable } from '../../storage/errors.ts';
+import type { VerifiedIdentity } from './proofs/proof.ts';
+import { refusedUser, TokenRefused } from './token-errors.ts';
+
+interface AssigningOptions {
+  readonly reader: AssignmentReader;
+  readonly writer: AssignmentWriter;
+  /** Whether new users are assigned a node. */
+  readonly newUsers: boolean;
+  readonly count: Count;
+}
+
+interface AssignedUser extends UserClaims, Pick<Assignment, 'uid' | 'node'> {
+  /** The service's endpoint URL pattern. */
+  readonly pattern: string;
+}
+
+interface Request {
+  readonly service: string;
+  readonly proof: VerifiedIdentity;
+}
+
+/** Creates the function that resolves a user's node. It throws TokenRefused or StoreUnavailable. */
+export function createAssigner(options: AssigningOptions): (request: Request) => Promise<AssignedUser> {
+  const { reader, newUsers, count } = options;
+  return async (request) => {
+    const { service, proof } = request;
+    const { pattern, user } = await reader.findUser({ service, email: proof.email });
+    if (pattern === undefined) throw unknownEndpoint(service);
+    const decided = decideUser(user, proof, { newUsers });
+    if (decided.decision === 'accept' && user !== undefined) return { ...user, pattern };
+    // The local replica may be stale, so reject here only if newer data could not change the result.
+    if (decided.decision === 'refuse' && decided.isFinal) throw refusedUser(decided.refusal);
+    count('token.settled');
+    try {
+      return await assign(options, request);
+    } catch (error) {
+      // The new generation can be recorded by a later request, so serve the user even if the global write is
+      // unavailable.
+      if (decided.decision !== 'raise' || user === undefined || !(error instanceof StoreUnavailable)) throw error;
+      return { ...user, ...decided.user, pattern };
+    }
+  };
+}
+
+async function assign(
+  { writer, newUsers, count }: AssigningOptions,
+  { service, proof }: Request,
+): Promise<AssignedUser> {
+  const assigned = await writer.settleUser({
+    service,
+    email: proof.email,
+    clientState: proof.clientState,
+    newUsers,
+    generation: String(proof.generation),
+    keysChangedAt: String(proof.keysChangedAt),
+  });
+  switch (assigned.outcome) {
+    case 'settled': {
+      const { outcome: _settled, generation, keysChangedAt, ...assignment } = assigned;
+      return { ...assignment, generation: BigInt(generation), keysChangedAt: BigInt(keysChangedAt) };
+    }
+    case 'refused':
+      throw refusedUser(assigned.refusal);
+    case 'no-capacity':
+      count('token.no_capacity');
+      throw new TokenRefused('NO_CAPACITY', {
+        cause: new Error(`no node of ${service} has capacity for another user`),
+      });
+    case 'unknown-service':
+      throw unknownEndpoint(service);
+  }
+}
+
+function unknownEndpoint(service: string): TokenRefused {
+  const description = `The api_endpoint pattern for '${service}' is not known`;
+  return new TokenRefused('NO_ENDPOINT', { changes: { description } });
+}

@@ -1,0 +1,55 @@
+/** Maps thrown errors to the token server's error responses. */
+
+import type { FastifyError, FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import type { Log } from '../../platform/log.ts';
+import { StoreUnavailable } from '../../storage/errors.ts';
+import { VerifierUnavailable } from './signature-verifier.ts';
+import { TOKEN_ERRORS, TokenRefused, tokenErrorBody } from './token-errors.ts';
+
+const RETRY_AFTER_SECONDS = 30;
+/** Jitter, so that clients rejected together do not all retry at the same time. */
+const RETRY_JITTER_SECONDS = 10;
+const REASON_CHARACTERS_MAX = 200;
+
+/** Registers the error and not-found handlers. */
+export function registerErrorHandlers(app: FastifyInstance, log: Log): void {
+  app.setErrorHandler((error, request, reply) => sendError(error, { request, reply, log }));
+  app.setNotFoundHandler((request, reply) => sendError(new TokenRefused('NOT_FOUND'), { request, reply, log }));
+}
+
+/** Logs an error and sends its response. The details of an unexpected error are only logged. */
+export function sendError(
+  thrown: unknown,
+  { request, reply, log }: { request: FastifyRequest; reply: FastifyReply; log: Log },
+): FastifyReply {
+  const refused = asRefused(thrown);
+  const { statusCode } = TOKEN_ERRORS[refused.code];
+  if (statusCode >= 500) {
+    const { cause = thrown } = refused;
+    const line = { err: cause, code: refused.code, reason: refused.reason, route: request.routeOptions.url };
+    if (statusCode === 503) log.warn(line, 'returned 503: a dependency is unavailable');
+    else log.error(line, 'a request failed');
+  } else log.info(rejectionLogFields(refused, request), 'refused a request');
+  if (statusCode === 503)
+    reply.header('retry-after', RETRY_AFTER_SECONDS + Math.floor(Math.random() * RETRY_JITTER_SECONDS));
+  if (refused.code === 'UNSUPPORTED_SCHEME') reply.header('www-authenticate', 'BrowserID');
+  return reply.code(statusCode).header('content-type', 'application/json').send(tokenErrorBody(refused));
+}
+
+function rejectionLogFields({ code, reason, cause }: TokenRefused, { routeOptions }: FastifyRequest) {
+  const { statusCode, description } = TOKEN_ERRORS[code];
+  // Fastify's message about a malformed URL quotes it, and jose's may quote a field of a token.
+  const message = cause instanceof Error && routeOptions.url !== undefined ? cause.message : description;
+  return { route: routeOptions.url, statusCode, code, reason: reason ?? message.slice(0, REASON_CHARACTERS_MAX) };
+}
+
+function asRefused(thrown: unknown): TokenRefused {
+  if (thrown instanceof TokenRefused) return thrown;
+  const isUnavailable = thrown instanceof StoreUnavailable || thrown instanceof VerifierUnavailable;
+  const { statusCode, name } = thrown as Partial<FastifyError>;
+  if (isUnavailable || name === 'AskTimedOut') return new TokenRefused('UNAVAILABLE', { cause: thrown });
+  // Client errors raised by Fastify, such as an undecodable path or an overlong parameter.
+  if (statusCode !== undefined && statusCode >= 400 && statusCode < 500)
+    return new TokenRefused('MALFORMED_REQUEST', { cause: thrown });
+  return new TokenRefused('INTERNAL', { cause: thrown });
+}

@@ -1,0 +1,166 @@
+/** Entry point of the token server. */
+
+import type { FastifyInstance } from 'fastify';
+import { Agent } from 'undici';
+import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
+import { serializedKeySchema } from '../../domain/browserid/verification-key.ts';
+import { LOADTEST_HOST, wellKnownKey } from '../../loadtest/assertion-maker.ts';
+import { createGuardedAgent } from '../../platform/guarded-agent.ts';
+import { listeningPort, tlsFiles } from '../../platform/http-server.ts';
+import { logListening, runService } from '../../platform/lifecycle.ts';
+import type { Log } from '../../platform/log.ts';
+import { type Count, processMetrics } from '../../platform/metrics.ts';
+import { readQueue } from '../../platform/queue-reader.ts';
+import { readJsonSecret, readPairSecrets } from '../../platform/secrets.ts';
+import { createServiceCaller } from '../../platform/service-call/caller.ts';
+import { ASSIGNMENT_COMMANDS, type AssignmentWriter } from '../../storage/commands/table.ts';
+import { openAtStart } from '../../storage/lazy-store.ts';
+import { openAssignmentReader } from '../../storage/open.ts';
+import { createRemoteWriter } from '../../storage/remote/writer.ts';
+import { storeOf } from '../../storage/settings.ts';
+import { createAccountEvents } from './account-events.ts';
+import { createAssigner } from './assigning.ts';
+import { readTokenserverConfig, type TokenserverConfig, WELL_KNOWN_KEY } from './config.ts';
+import { discoveryOf } from './discovery.ts';
+import { createMinter } from './minting.ts';
+import { createBrowserIdAuthenticator } from './proofs/browserid.ts';
+import { createIssuers } from './proofs/issuers.ts';
+import { createTokenServer } from './server.ts';
+import { type AssertionVerifier, createAssertionVerifier, createCanary } from './signature-verifier.ts';
+
+const CONNECTIONS_MAX = 32;
+const ISSUER_CONNECTIONS_MAX = 8;
+const ISSUER_TIMEOUT_MS = 5000;
+const MAX_ISSUER_RESPONSE_BYTES = 65_536;
+
+await runService({
+  name: 'tokenserver',
+  logLevel: process.env['TOKENSERVER_LOG_LEVEL'],
+  start: async ({ log, environment }) => {
+    const config = readTokenserverConfig(environment);
+    const now = Date.now;
+    const readSecret = () => readJsonSecret(config.TOKENSERVER_SIGNING_SECRET, signingSecretSchema);
+    const minter = createMinter({ secret: await readSecret(), readSecret, now, log });
+    const caller = createServiceCaller({
+      url: config.TOKENSERVER_DBWRITER_URL,
+      secrets: await readPairSecrets(config.TOKENSERVER_DBWRITER_SECRET),
+      connectionsMax: CONNECTIONS_MAX,
+      callsMax: config.TOKENSERVER_CALLS_MAX,
+      timeoutMs: config.TOKENSERVER_CALL_MS_MAX,
+      log,
+      authorityFile: config.TOKENSERVER_AUTHORITY_FILE,
+    });
+    const writer = createRemoteWriter(ASSIGNMENT_COMMANDS, { caller });
+    const reader = openAssignmentReader({ settings: storeOf('TOKENSERVER', config), now, log });
+    const { count } = processMetrics;
+    const verifier = createAssertionVerifier({ waitingMax: config.TOKENSERVER_CRYPTO_WAITING_MAX });
+    const canary = createCanary(verifier);
+    const agents = openAgents();
+    const usersHost = new URL(config.TOKENSERVER_ACCOUNTS_URL).host;
+    const app = createTokenServer({
+      log,
+      provers: await createAuthenticators(config, { agents, verifier, count, log }),
+      assign: createAssigner({ reader, writer, newUsers: config.TOKENSERVER_NEW_USERS, count }),
+      minter,
+      count,
+      discovery: discoveryOf(config),
+      tokenSeconds: config.TOKENSERVER_TOKEN_SECONDS,
+      conditionsUrl: config.TOKENSERVER_CONDITIONS_URL,
+      heartbeat: async () => void (await Promise.all([reader.ping(), canary()])),
+      development: config.TOKENSERVER_ENVIRONMENT === 'development',
+      cors: config.TOKENSERVER_CORS,
+      backoffPercent: config.TOKENSERVER_BACKOFF_PERCENT,
+      backoffSeconds: config.TOKENSERVER_BACKOFF_SECONDS,
+      now,
+      drainMs: config.TOKENSERVER_DRAIN_MS,
+      publicUrl: config.TOKENSERVER_PUBLIC_URL,
+      tls: tlsFiles(config.TOKENSERVER_TLS_CERTIFICATE_FILE, config.TOKENSERVER_TLS_PRIVATE_KEY_FILE),
+    });
+    await addWebHook(app, config, { writer, usersHost });
+    const events = await readEvents(config, { writer, usersHost, log });
+    if (config.TOKENSERVER_STORE === 'cassandra') await openAtStart(reader);
+    await app.listen({ host: config.TOKENSERVER_LISTEN_HOST, port: config.TOKENSERVER_PORT });
+    logListening({ http: listeningPort(app) });
+    log.info({ port: listeningPort(app) }, 'listening');
+    return {
+      stop: async () => {
+        await Promise.all([app.drainAndClose(), events?.stop()]);
+        await Promise.all([caller.close(), reader.close(), ...Object.values(agents).map((one) => one.destroy())]);
+      },
+    };
+  },
+});
+
+/** Creates one HTTP agent for configured hosts, and an SSRF-guarded one for client-supplied hosts. */
+function openAgents() {
+  return {
+    trusted: new Agent({ connections: ISSUER_CONNECTIONS_MAX, maxResponseSize: MAX_ISSUER_RESPONSE_BYTES }),
+    guarded: createGuardedAgent({
+      connectionsMax: ISSUER_CONNECTIONS_MAX,
+      timeoutMs: ISSUER_TIMEOUT_MS,
+      answerBytesMax: MAX_ISSUER_RESPONSE_BYTES,
+      allowPrivate: false,
+    }),
+  };
+}
+
+async function createAuthenticators(
+  config: TokenserverConfig,
+  {
+    agents,
+    verifier,
+    count,
+    log,
+  }: { agents: ReturnType<typeof openAgents>; verifier: AssertionVerifier; count: Count; log: Log },
+) {
+  const { TOKENSERVER_ACCOUNTS_URL: accountsUrl, TOKENSERVER_OTHER_ISSUERS: others = [] } = config;
+  const issuers = createIssuers({
+    trusted: new Map([accountsUrl, ...others].map((url) => [new URL(url).host, url])),
+    known: await loadtestKeys(config, log),
+    any: config.TOKENSERVER_ANY_ISSUER,
+    agent: agents.trusted,
+    guardedAgent: agents.guarded,
+    now: () => performance.now(),
+  });
+  const audience = new URL(config.TOKENSERVER_PUBLIC_URL).origin;
+  const { TOKENSERVER_OAUTH_URL: oauthUrl } = config;
+  const browserid = createBrowserIdAuthenticator({ audience, issuers, verifier, count, now: Date.now });
+  if (oauthUrl === undefined) return { browserid, oauth: undefined };
+  // Loaded only if there is an OAuth server.
+  const { createOAuthAuthenticator } = await import('./proofs/oauth.ts');
+  const usersHost = new URL(accountsUrl).host;
+  const issuer = oauthUrl === accountsUrl ? accountsUrl : undefined;
+  const oauth = createOAuthAuthenticator({ url: oauthUrl, issuer, usersHost, agent: agents.trusted, now: Date.now });
+  return { browserid, oauth };
+}
+
+/** Loads the public key that load generators use to certify users of the reserved load test domain. */
+async function loadtestKeys(config: TokenserverConfig, log: Log): Promise<ReadonlyMap<string, readonly string[]>> {
+  const { TOKENSERVER_LOADTEST_KEY: reference } = config;
+  if (reference === undefined) return new Map();
+  log.warn({ domain: LOADTEST_HOST }, 'load generators can create users on this server: do not use it for real users');
+  const key =
+    reference === WELL_KNOWN_KEY
+      ? wellKnownKey(LOADTEST_HOST).publicKey
+      : await readJsonSecret(reference, serializedKeySchema);
+  return new Map([[LOADTEST_HOST, [JSON.stringify(key)]]]);
+}
+
+async function addWebHook(
+  app: FastifyInstance,
+  config: TokenserverConfig,
+  deps: { writer: AssignmentWriter; usersHost: string },
+): Promise<void> {
+  const { TOKENSERVER_OAUTH_URL: oauthUrl, TOKENSERVER_WEBHOOK_AUDIENCE: audience } = config;
+  if (oauthUrl === undefined || audience === undefined) return;
+  const { registerWebHook } = await import('./web-hook.ts');
+  const { TOKENSERVER_ACCOUNTS_URL: issuer, TOKENSERVER_PUBLIC_URL: publicUrl } = config;
+  registerWebHook(app, { ...deps, oauthUrl, publicUrl, audience, issuer });
+}
+
+async function readEvents(config: TokenserverConfig, deps: { writer: AssignmentWriter; usersHost: string; log: Log }) {
+  const { TOKENSERVER_EVENTS_QUEUE_URL: queueUrl } = config;
+  return queueUrl === undefined
+    ? undefined
+    : readQueue({ queueUrl, log: deps.log, onMessage: createAccountEvents(deps) });
+}

@@ -1,0 +1,84 @@
+/** Signs tokens with each node's newest secret. The secrets are reloaded periodically, so rotation needs no restart. */
+
+import { randomUUID } from 'node:crypto';
+import { signingSecretOf } from '../../domain/assignments/node-secrets.ts';
+import { createTokenSigner, type ServiceToken } from '../../domain/assignments/service-token.ts';
+import type { SigningSecret } from '../../domain/assignments/signing-secret.ts';
+import { type TokenUser, tokenPayload } from '../../domain/assignments/token-payload.ts';
+import type { Log } from '../../platform/log.ts';
+import { TokenRefused } from './token-errors.ts';
+
+/** The normal reload interval, and the minimum interval when a node's secret is missing. */
+const FRESH_MS = 30_000;
+const MISSING_FRESH_MS = 1000;
+/** After an idle period, nodes may no longer accept the cached secrets, so the next request waits for a reload. */
+const STALE_MS = 60_000;
+/** Three bytes in hex, as in tokenlib. Taken from a UUID, because `randomUUID` uses cached entropy. */
+const SALT_CHARACTERS = 6;
+
+interface MintedToken extends ServiceToken {
+  readonly hashedUserId: string;
+}
+
+export interface Minter {
+  /** @param seconds how long the token is valid. @throws TokenRefused when the node has no secret. */
+  mint(user: TokenUser, seconds: number): Promise<MintedToken>;
+}
+
+type Signer = ReturnType<typeof createTokenSigner>;
+
+interface MinterOptions {
+  readonly secret: SigningSecret;
+  /** Reads the current secret. */
+  readonly readSecret: () => Promise<SigningSecret>;
+  /** ms since the epoch */
+  readonly now: () => number;
+  readonly log: Log;
+}
+
+export function createMinter({ secret: first, readSecret, now, log }: MinterOptions): Minter {
+  let cached = { secret: first, readAt: now(), signers: new Map<string, Signer>() };
+  let reloading: Promise<void> | undefined;
+
+  const reload = async () => {
+    try {
+      cached = { secret: await readSecret(), readAt: now(), signers: new Map() };
+    } catch (error) {
+      cached = { ...cached, readAt: now() };
+      log.error({ err: error }, 'failed to reload the signing secret: signing with the cached one');
+    } finally {
+      reloading = undefined;
+    }
+  };
+  const signerOf = (node: string): Signer | undefined => {
+    const signer = cached.signers.get(node);
+    if (signer !== undefined) return signer;
+    const secret = signingSecretOf(cached.secret.nodeSecrets, node, now() / 1000);
+    if (secret === undefined) return undefined;
+    const created = createTokenSigner(secret);
+    cached.signers.set(node, created);
+    return created;
+  };
+
+  return {
+    mint: async (user, seconds) => {
+      const ageMs = now() - cached.readAt;
+      // A negative age means that the clock was set back, which must not extend the cache lifetime.
+      if (ageMs > FRESH_MS || ageMs < 0) reloading ??= reload();
+      if (ageMs > STALE_MS || ageMs < 0) await reloading;
+      if (signerOf(user.node) === undefined && now() - cached.readAt > MISSING_FRESH_MS) {
+        reloading ??= reload();
+        await reloading;
+      }
+      const sign = signerOf(user.node);
+      if (sign === undefined) {
+        const cause = new Error(`${user.node} has no secret: run picl-idp secrets rotate to create one`);
+        throw new TokenRefused('UNAVAILABLE', { cause });
+      }
+      const { metricsKey } = cached.secret;
+      const expiresAt = Math.floor(now() / 1000) + seconds;
+      const payload = tokenPayload(user, { metricsKey, expiresAt, salt: randomUUID().slice(0, SALT_CHARACTERS) });
+      return { ...sign(payload), hashedUserId: payload.hashed_fxa_uid };
+    },
+  };
+}

@@ -1,0 +1,122 @@
+/** BrowserID issuer trust and key discovery. Support documents are cached, and concurrent requests share one fetch. */
+
+import { LRUCache } from 'lru-cache';
+import { type Dispatcher, request } from 'undici';
+import * as z from 'zod';
+import { serializedKeySchema } from '../../../domain/browserid/verification-key.ts';
+import { parseBoundedJson } from '../../../platform/json-depth.ts';
+
+/** An issuer's keys are temporarily unavailable. */
+export class IssuerUnavailable extends Error {
+  override readonly name = 'IssuerUnavailable';
+}
+
+export interface Issuers {
+  /**
+   * Returns an issuer's keys as JSON strings, or an empty list if the host is not an issuer. @throws IssuerUnavailable
+   */
+  keysOf(issuer: string): Promise<readonly string[]>;
+  /** Whether an issuer is trusted to certify the users of a host. @throws IssuerUnavailable */
+  maySpeakFor(issuer: string, host: string): Promise<boolean>;
+}
+
+export interface IssuersOptions {
+  /** URLs of issuers that may sign for any address, by host. */
+  readonly trusted: ReadonlyMap<string, string>;
+  /** Preconfigured keys of issuers without a support document, by host. Each is trusted only for its own users. */
+  readonly known: ReadonlyMap<string, readonly string[]>;
+  /** Trusts any host for its own users and for hosts that delegate to it. */
+  readonly any: boolean;
+  /** The agent for trusted issuers. Both agents limit the response size. */
+  readonly agent: Dispatcher;
+  /** The SSRF-guarded agent for client-supplied hosts. */
+  readonly guardedAgent: Dispatcher;
+  /** A monotonic clock, in ms. */
+  readonly now: () => number;
+}
+
+const DOCUMENTS_MAX = 1000;
+const FRESH_MS = 3_600_000;
+/** How long a failed fetch is cached. */
+const RETRY_MS = 30_000;
+const FETCH_TIMEOUT_MS = 5000;
+const DELEGATIONS_MAX = 6;
+const KEYS_MAX = 10;
+
+const supportDocument = z.object({
+  'public-key': z.unknown().optional(),
+  keys: z.array(z.unknown()).max(KEYS_MAX).optional(),
+  authority: z.string().max(255).optional(),
+  disabled: z.boolean().optional(),
+});
+
+interface Published {
+  readonly keys: readonly string[];
+  /** The host to which this one delegates its users. */
+  readonly authority: string | undefined;
+}
+
+type Found = { readonly published: Published } | { readonly failure: unknown };
+
+export function createIssuers(options: IssuersOptions): Issuers {
+  const { trusted, known, any, agent, guardedAgent, now } = options;
+  const documents = new LRUCache<string, Found>({
+    max: DOCUMENTS_MAX,
+    ttl: FRESH_MS,
+    ttlResolution: 0,
+    perf: { now },
+    fetchMethod: async (host, stale, { options: entry }) => {
+      const url = trusted.get(host);
+      try {
+        return { published: await fetchDocument(url ?? `https://${host}`, url === undefined ? guardedAgent : agent) };
+      } catch (failure) {
+        entry.ttl = RETRY_MS;
+        // Serve stale keys if the refresh fails.
+        return stale !== undefined && 'published' in stale ? stale : { failure };
+      }
+    },
+  });
+  const published = async (host: string): Promise<Published> => {
+    const found = await documents.fetch(host);
+    if (found !== undefined && 'published' in found) return found.published;
+    throw new IssuerUnavailable(`the keys of ${host} cannot be fetched`, { cause: found?.failure });
+  };
+  return {
+    keysOf: async (issuer) => known.get(issuer) ?? (await published(issuer)).keys,
+    maySpeakFor: async (issuer, host) => {
+      if (known.has(issuer)) return issuer === host;
+      if (trusted.has(issuer)) return true;
+      if (!any) return false;
+      let authority: string | undefined = host;
+      for (let delegations = 0; delegations <= DELEGATIONS_MAX; delegations += 1) {
+        if (authority === issuer) return true;
+        if (authority === undefined) return false;
+        ({ authority } = await published(authority));
+      }
+      return false;
+    },
+  };
+}
+
+/** @throws if the response is too slow, too large or invalid. */
+async function fetchDocument(url: string, dispatcher: Dispatcher): Promise<Published> {
+  const { statusCode, headers, body } = await request(`${url}/.well-known/browserid`, {
+    dispatcher,
+    signal: AbortSignal.timeout(FETCH_TIMEOUT_MS),
+    headers: { accept: 'application/json' },
+  });
+  const contentType = String(headers['content-type'] ?? '');
+  if (statusCode !== 200 || !/^application\/json\b/.test(contentType)) {
+    // Without a listener, the destroyed body's error event would crash the process.
+    body.on('error', () => undefined).destroy();
+    throw new Error(`${url} returned status ${statusCode} with content type ${contentType || 'none'}`);
+  }
+  const document = supportDocument.parse(parseBoundedJson(await body.text()));
+  const legacyKey = document['public-key'];
+  const candidates = [...(document.keys ?? []), ...(legacyKey === undefined ? [] : [legacyKey])];
+  const keys = candidates.flatMap((key) => {
+    const parsed = serializedKeySchema.safeParse(key);
+    return parsed.success ? [JSON.stringify(parsed.data)] : [];
+  });
+  return { keys: document.disabled === true ? [] : keys, authority: document.authority };
+}

@@ -1,0 +1,192 @@
+/** Authenticates OAuth bearer tokens. JWTs are verified locally, and other tokens by the OAuth server. */
+
+import { createHash } from 'node:crypto';
+import { errors, type JWTVerifyGetKey, jwtVerify } from 'jose';
+import { LRUCache } from 'lru-cache';
+import { type Dispatcher, request } from 'undici';
+import * as z from 'zod';
+import { thunderbirdUser } from '../../../domain/assignments/account-users.ts';
+import { SYNC_SCOPE, THUNDERBIRD_SYNC_SCOPE } from '../../../domain/oauth/scopes.ts';
+import { isJsonTooDeep, JSON_DEPTH_MAX, parseBoundedJson } from '../../../platform/json-depth.ts';
+import { TokenRefused } from '../token-errors.ts';
+import { type KeyId, parseNumericClaim, type VerifiedIdentity } from './proof.ts';
+import { createPublishedKeys } from './published-keys.ts';
+
+const VERIFY_TIMEOUT_MS = 5000;
+/** Limits concurrent remote verifications, because an attacker can send any number of made-up tokens. */
+const MAX_CONCURRENT_VERIFICATIONS = 64;
+/** More than any client clock skew. A future key timestamp would lock out clients with the real key until that time. */
+const MAX_KEY_FUTURE_MS = 86_400_000;
+const CACHE_SIZE = 10_000;
+const CACHE_TTL_MS = 300_000;
+const USER = /^[\w-]{1,64}$/;
+
+interface OAuthOptions {
+  readonly url: string;
+  /**
+   * The expected issuer, if the server issues only JWTs. Setting it disables remote verification, so that a flood of
+   * made-up tokens cannot get this service blocked by our own firewall. If undefined, tokens may have any format.
+   */
+  readonly issuer?: string | undefined;
+  /** The host in user addresses, the same as in BrowserID assertions. */
+  readonly usersHost: string;
+  readonly agent: Dispatcher;
+  /** ms since the epoch */
+  readonly now: () => number;
+}
+
+interface Granted {
+  readonly user: string;
+  readonly scopes: readonly string[];
+  readonly generation: unknown;
+  /** When the user's encryption key was created, if the token includes that claim. */
+  readonly keysChangedAt?: unknown;
+}
+
+const accessToken = z.object({ sub: z.string(), client_id: z.string(), scope: z.string() });
+const verifiedToken = z.object({
+  user: z.string(),
+  client_id: z.string(),
+  scope: z.array(z.string()),
+  generation: z.unknown().optional(),
+});
+
+/** Creates a function that verifies a bearer token and returns the identity. It throws TokenRefused. */
+export function createOAuthAuthenticator(
+  options: OAuthOptions,
+): (token: string, keyId: KeyId | undefined) => Promise<VerifiedIdentity> {
+  const { url, issuer, usersHost, now } = options;
+  const keys = createPublishedKeys(url);
+  // Keyed by token hash, so that the cache does not keep usable tokens in memory.
+  const cache = new LRUCache<string, Granted>({ max: CACHE_SIZE, ttl: CACHE_TTL_MS });
+  let inFlight = 0;
+  const verifyRemotely = async (token: string): Promise<Granted> => {
+    if (issuer !== undefined)
+      throw new TokenRefused('INVALID_CREDENTIALS', {
+        reason: 'the accounts service did not issue the token, or does not publish the key that signed it',
+      });
+    const id = createHash('sha256').update(token).digest('base64');
+    const known = cache.get(id);
+    if (known !== undefined) return known;
+    if (inFlight >= MAX_CONCURRENT_VERIFICATIONS)
+      throw new TokenRefused('ISSUER_UNAVAILABLE', { reason: 'too many tokens are being verified' });
+    inFlight += 1;
+    try {
+      const granted = await callVerifyEndpoint(options, token);
+      cache.set(id, granted);
+      return granted;
+    } finally {
+      inFlight -= 1;
+    }
+  };
+  return async (token, keyId) => {
+    refuseDeepJwt(token);
+    const granted = (await verifyJwt(token, { keys, issuer })) ?? (await verifyRemotely(token));
+    const { user: uid, scopes, generation, keysChangedAt } = granted;
+    const email = USER.test(uid) ? userForScopes(scopes, `${uid}@${usersHost}`) : undefined;
+    if (email === undefined) throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'the token is not for Sync' });
+    if (keyId === undefined) throw new TokenRefused('MISSING_KEY_ID', { reason: 'no X-KeyID' });
+    if (keyId.keysChangedAt > BigInt(now() + MAX_KEY_FUTURE_MS))
+      throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'X-KeyID has a time of more than a day in the future' });
+    // The client controls X-KeyID, and a future timestamp would lock out clients with the real key.
+    if (
+      keysChangedAt !== undefined &&
+      parseNumericClaim(keysChangedAt, 'INVALID_KEYS_CHANGED_AT') !== keyId.keysChangedAt
+    )
+      throw new TokenRefused('INVALID_KEYS_CHANGED_AT', {
+        reason: 'the time in X-KeyID is not the one in the token: it must be in milliseconds',
+      });
+    const claimed = generation === null ? undefined : generation;
+    return {
+      ...keyId,
+      email,
+      generation: parseNumericClaim(claimed, 'INVALID_GENERATION'),
+      deviceId: undefined,
+    };
+  };
+}
+
+/** Returns the storage user that the scopes grant access to, or undefined without a Sync scope. */
+function userForScopes(scopes: readonly string[], firefoxUser: string): string | undefined {
+  if (scopes.includes(SYNC_SCOPE)) return firefoxUser;
+  return scopes.includes(THUNDERBIRD_SYNC_SCOPE) ? thunderbirdUser(firefoxUser) : undefined;
+}
+
+/** @returns undefined if the token is not a JWT or its signing key is not published. */
+async function verifyJwt(
+  token: string,
+  { keys, issuer }: { readonly keys: JWTVerifyGetKey; readonly issuer: string | undefined },
+): Promise<Granted | undefined> {
+  try {
+    // The audience is the requesting client, so it is not checked. The scope identifies the service.
+    const { payload } = await jwtVerify(token, keys, {
+      ...(issuer === undefined ? {} : { issuer }),
+      algorithms: ['RS256'],
+      typ: 'at+jwt',
+      requiredClaims: ['sub', 'client_id', 'scope', 'exp'],
+    });
+    const claims = accessToken.safeParse(payload);
+    if (!claims.success)
+      throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'the token lacks a user, client or scope' });
+    const { sub: user, scope } = claims.data;
+    return {
+      user,
+      scopes: scope.split(/\s+/),
+      generation: payload['fxa-generation'],
+      keysChangedAt: payload['fxa-keysChangedAt'],
+    };
+  } catch (cause) {
+    if (cause instanceof errors.JWSInvalid || cause instanceof errors.JWKSNoMatchingKey) return undefined;
+    throw cause instanceof TokenRefused ? cause : refusedJwt(cause);
+  }
+}
+
+/**
+ * Rejects deeply nested JSON, which jose would parse before checking the signature. The request header limit already
+ * bounds the size. @throws TokenRefused
+ */
+export function refuseDeepJwt(token: string): void {
+  const parts = token.split('.', 3);
+  if (parts.length === 3 && parts.slice(0, 2).some((part) => isJsonTooDeep(Buffer.from(part, 'base64url').toString())))
+    throw new TokenRefused('INVALID_CREDENTIALS', {
+      reason: `the token is nested more than ${JSON_DEPTH_MAX} levels deep`,
+    });
+}
+
+/** Classifies a jose failure as either an invalid token or an unavailable key server. */
+export function refusedJwt(cause: unknown): TokenRefused {
+  // jose's generic error means that the key fetch failed. Non-jose errors come from the network.
+  const isInvalidToken =
+    cause instanceof errors.JOSEError &&
+    !(cause instanceof errors.JWKSTimeout || cause instanceof errors.JWKSInvalid || cause.code === 'ERR_JOSE_GENERIC');
+  return new TokenRefused(isInvalidToken ? 'INVALID_CREDENTIALS' : 'ISSUER_UNAVAILABLE', { cause });
+}
+
+async function callVerifyEndpoint({ url, agent }: OAuthOptions, token: string): Promise<Granted> {
+  const response = await request(`${url}/v1/verify`, {
+    method: 'POST',
+    dispatcher: agent,
+    signal: AbortSignal.timeout(VERIFY_TIMEOUT_MS),
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ token }),
+  })
+    .then(async ({ statusCode, body }) => ({ statusCode, text: await body.text() }))
+    .catch((cause: unknown) => {
+      throw new TokenRefused('ISSUER_UNAVAILABLE', { cause });
+    });
+  if (response.statusCode >= 500)
+    throw new TokenRefused('ISSUER_UNAVAILABLE', { reason: `the OAuth server returned status ${response.statusCode}` });
+  const verified = response.statusCode === 200 ? verifiedToken.safeParse(parseJson(response.text)) : undefined;
+  if (verified?.success !== true)
+    throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'the OAuth server does not know the token' });
+  const { user, scope: scopes, generation } = verified.data;
+  return { user, scopes, generation };
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return parseBoundedJson(text);
+  } catch {
+    return undefined;
+  }
+}

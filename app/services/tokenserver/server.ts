@@ -1,0 +1,134 @@
+/** The token server's HTTP routes. */
+
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { APPLICATIONS } from '../../domain/assignments/services.ts';
+import { endpointOf } from '../../domain/assignments/token-payload.ts';
+import { logConnectionFailures } from '../../platform/connection-log.ts';
+import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http-server.ts';
+import type { Log } from '../../platform/log.ts';
+import type { Count } from '../../platform/metrics.ts';
+import { pathPrefixOf, rootAndPrefix } from '../../platform/path-prefix.ts';
+import { readReleaseVersion } from '../../platform/version.ts';
+import type { createAssigner } from './assigning.ts';
+import { type Authenticators, authenticate } from './authentication.ts';
+import { registerErrorHandlers, sendError } from './error-responses.ts';
+import { commonHeaders, type HeaderOptions, registerHeaders } from './headers.ts';
+import type { Minter } from './minting.ts';
+import { TokenRefused, tokenErrorBody } from './token-errors.ts';
+import type { TokenResponse } from './token-response.ts';
+
+/** Only webhook requests have a body. */
+const BODY_BYTES_MAX = 16_384;
+
+export interface TokenServerOptions extends HeaderOptions {
+  readonly log: Log;
+  readonly provers: Authenticators;
+  readonly assign: ReturnType<typeof createAssigner>;
+  readonly minter: Minter;
+  readonly count: Count;
+  /** The document at `/`, for clients and operators. */
+  readonly discovery: Readonly<Record<string, unknown>>;
+  readonly tokenSeconds: number;
+  /** The terms of service that clients must accept. */
+  readonly conditionsUrl: string | undefined;
+  /** Resolves if the store and the signature verifier are healthy. */
+  readonly heartbeat: () => Promise<void>;
+  /** Adds a route that fails, so that an operator can see how an unexpected error is logged. */
+  readonly development: boolean;
+  readonly drainMs: number;
+  /** The URL that clients use. Routes work whether or not a proxy strips its path. @default a URL without a path */
+  readonly publicUrl?: string;
+  readonly tls?: HttpServerOptions['tls'];
+}
+
+export function createTokenServer(options: TokenServerOptions): FastifyInstance {
+  const { log, discovery, heartbeat, development, drainMs, publicUrl = 'https://localhost', tls } = options;
+  const app = createHttpServer({
+    bodyBytesMax: BODY_BYTES_MAX,
+    drainMs,
+    tls,
+    answerUnroutable: (error, request, reply) => {
+      reply.headers(commonHeaders(options));
+      sendError(error, { request, reply, log });
+    },
+    malformedAnswer: {
+      headers: () => commonHeaders(options),
+      body: JSON.stringify(tokenErrorBody(new TokenRefused('MALFORMED_REQUEST'))),
+    },
+  });
+  registerHeaders(app, options);
+  registerErrorHandlers(app, log);
+  logConnectionFailures(app, log);
+  const version = readReleaseVersion();
+  const describe = (error?: unknown) => {
+    if (error !== undefined) log.warn({ err: error }, 'the health check failed');
+    const state = error === undefined ? { database: 'Ok', status: 'Ok' } : { database: 'Unknown', status: 'Err' };
+    return { version: version.version, ...state };
+  };
+  const pathPrefix = pathPrefixOf(publicUrl);
+  registerProbes(app, { version, heartbeat, pathPrefix, hasRoot: true, describe });
+  for (const path of new Set(['/', `${pathPrefix}/`, pathPrefix || '/'])) app.get(path, async () => discovery);
+  if (development)
+    app.get('/__error__', async () => {
+      throw new Error('test error triggered by /__error__');
+    });
+  for (const root of rootAndPrefix(publicUrl)) registerTokenRoute(app, { ...options, root });
+  return app;
+}
+
+interface TokenRequest {
+  Params: { readonly application: string; readonly version: string };
+  Querystring: { readonly duration?: unknown };
+}
+
+/** Registers GET /1.0/{application}/{version}, which returns a token. Errors are listed in `token-errors.ts`. */
+function registerTokenRoute(app: FastifyInstance, options: TokenServerOptions & { readonly root: string }): void {
+  const path = `${options.root}/1.0/:application/:version`;
+  app.get<TokenRequest>(path, (request) => issueToken(request, options));
+  const refuse = async (_request: FastifyRequest, reply: FastifyReply) => {
+    reply.header('allow', 'GET, HEAD');
+    throw new TokenRefused('METHOD_NOT_ALLOWED');
+  };
+  // Reject in `onRequest` to avoid reading the body.
+  app.route({ method: ['POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'], url: path, onRequest: refuse, handler: refuse });
+}
+
+async function issueToken(request: FastifyRequest<TokenRequest>, options: TokenServerOptions): Promise<TokenResponse> {
+  const { provers, assign, minter, count, conditionsUrl } = options;
+  const service = serviceOf(request.params);
+  if (conditionsUrl !== undefined && request.headers['x-conditions-accepted'] === undefined) {
+    const urls = { tos: conditionsUrl };
+    // Clients differ in which of the two fields they read.
+    throw new TokenRefused('CONDITIONS_NOT_ACCEPTED', { extras: { urls, condition_urls: urls } });
+  }
+  const proof = await authenticate(request.headers, provers);
+  const assigned = await assign({ service, proof });
+  const seconds = tokenLifetime(request.query.duration, options.tokenSeconds);
+  const user = { ...assigned, email: proof.email, deviceId: proof.deviceId };
+  const { id, key, hashedUserId } = await minter.mint(user, seconds);
+  count('token.issued');
+  return {
+    id,
+    key,
+    uid: assigned.uid,
+    api_endpoint: endpointOf(assigned.pattern, { ...assigned, service }),
+    duration: seconds,
+    hashalg: 'sha256',
+    hashed_fxa_uid: hashedUserId,
+    node_type: null,
+  };
+}
+
+/** @throws TokenRefused */
+function serviceOf({ application, version }: TokenRequest['Params']): string {
+  const versions = APPLICATIONS.get(application);
+  if (versions === undefined) throw new TokenRefused('UNKNOWN_APPLICATION');
+  if (!versions.includes(version)) throw new TokenRefused('UNKNOWN_VERSION', { changes: { name: version } });
+  return `${application}-${version}`;
+}
+
+/** Returns the token lifetime. A client may request less than the default, and other values are ignored. */
+function tokenLifetime(requested: unknown, tokenSeconds: number): number {
+  const seconds = typeof requested === 'string' && /^\d{1,9}$/.test(requested) ? Number(requested) : 0;
+  return seconds > 0 && seconds < tokenSeconds ? seconds : tokenSeconds;
+}

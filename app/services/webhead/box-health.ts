@@ -1,0 +1,61 @@
+/** On a box, `/__heartbeat__` also reports the other services and the data folder: it is the one URL that an operator monitors. */
+
+import { connect } from 'node:net';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { serviceError } from '../../domain/accounts/service-errors.ts';
+import { cachedCall } from '../../platform/bounded-calls.ts';
+import type { Log } from '../../platform/log.ts';
+import { errorBody } from './error-responses.ts';
+
+/** All callers within this time share one request to the box. */
+const CACHE_MS = 1000;
+/** Longer than the box's own timeout for a check. */
+const WAIT_MS_MAX = 4500;
+const RETRY_AFTER_SECONDS = 30;
+
+/** Resolves to the names of the failing checks, and never rejects. */
+export type BoxHealth = () => Promise<readonly string[]>;
+
+interface BoxHealthOptions {
+  /** Where the box's own process serves its checks. */
+  readonly url: string;
+  readonly stretcherSocket: string;
+  readonly now: () => number;
+}
+
+export function createBoxHealth({ url, stretcherSocket, now }: BoxHealthOptions): BoxHealth {
+  const askBox = async () =>
+    (await fetch(url, { signal: AbortSignal.timeout(WAIT_MS_MAX) })).json() as Promise<string[]>;
+  const ask = cachedCall({ everyMs: CACHE_MS, timeoutMs: WAIT_MS_MAX, now }, async () => {
+    const [failing, hasStretcher] = await Promise.all([askBox(), accepts(stretcherSocket)]);
+    return hasStretcher ? failing : [...failing, 'stretcher'];
+  });
+  return () => ask().catch(() => ['box']);
+}
+
+function accepts(socketPath: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect(socketPath, () => {
+      socket.end();
+      resolve(true);
+    });
+    socket.on('error', () => resolve(false));
+  });
+}
+
+/** Adds the box's checks to the heartbeat routes that are registered afterwards. With `?self`, a heartbeat checks the webhead alone. */
+export function addBoxHealth(app: FastifyInstance, { health, log }: { health: BoxHealth; log: Log }): void {
+  const check = async (request: FastifyRequest, reply: FastifyReply) => {
+    const failing = request.url.endsWith('?self') ? [] : await health();
+    if (failing.length === 0) return undefined;
+    log.warn({ statusCode: 503, unwell: failing }, 'the health check failed');
+    const error = serviceError('SERVICE_UNAVAILABLE', { extras: { retryAfter: RETRY_AFTER_SECONDS } });
+    return reply
+      .code(503)
+      .header('retry-after', RETRY_AFTER_SECONDS)
+      .send({ ...errorBody(error), failing });
+  };
+  app.addHook('onRoute', (route) => {
+    if (route.url.endsWith('/__heartbeat__')) route.preHandler = check;
+  });
+}

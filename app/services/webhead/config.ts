@@ -1,0 +1,104 @@
+/** The webhead's configuration schema. */
+
+import * as z from 'zod';
+import type { VerifierVersion } from '../../domain/accounts/verifier.ts';
+import { addedClients } from '../../domain/oauth/clients.ts';
+import {
+  absolutePath,
+  addressRanges,
+  callSettings,
+  checkTlsFiles,
+  createIssueReporter,
+  developmentOrProduction,
+  type Environment,
+  flag,
+  hostname,
+  httpUrl,
+  integerFrom,
+  oneOf,
+  readConfig,
+  secretReference,
+  serviceSettings,
+} from '../../platform/config.ts';
+import { checkStore, sessionIdleMs, storeSettings } from '../../storage/settings.ts';
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+
+/** The CDK app renders settings from this schema, so a template cannot omit a setting or add an unknown one. */
+export const WEBHEAD_SETTINGS = z
+  .strictObject({
+    WEBHEAD_ENVIRONMENT: developmentOrProduction,
+    ...serviceSettings('WEBHEAD'),
+    WEBHEAD_PROCESSES: integerFrom(1, 256).describe('number of worker processes that share the port'),
+    WEBHEAD_PUBLIC_URL: httpUrl.describe('URL that clients use; request MACs cover its host and port'),
+    WEBHEAD_CONTENT_URL: httpUrl.describe('base URL of the pages that emails link to'),
+    WEBHEAD_TOKENS_URL: httpUrl
+      .optional()
+      .describe('public URL of the token server, advertised to Firefox; if unset, Sync is unavailable'),
+    WEBHEAD_OAUTH_CLIENTS: addedClients.optional().describe('additional OAuth clients, as JSON'),
+    WEBHEAD_PAGES_FOLDER: absolutePath.describe('directory of the built pages'),
+    ...storeSettings('WEBHEAD'),
+    WEBHEAD_DBWRITER_URL: httpUrl,
+    WEBHEAD_DBWRITER_SECRET: secretReference.describe('secret shared with the dbwriters'),
+    WEBHEAD_KEYSIGNER_URL: httpUrl,
+    WEBHEAD_KEYSIGNER_SECRET: secretReference.describe('secret shared with the keysigners'),
+    ...callSettings('WEBHEAD'),
+    WEBHEAD_VERIFIER_VERSION: oneOf('0', '1', '2')
+      .transform((text) => Number(text) as VerifierVersion)
+      .default(2)
+      .describe('hashing scheme for new passwords; defaults to the newest'),
+    WEBHEAD_STRETCHER_THREADS: integerFrom(1, 128).describe('concurrent password hashes, 64 MiB each'),
+    WEBHEAD_STRETCHER_WAITING_MAX: integerFrom(0, 10_000)
+      .default(100)
+      .describe('maximum queued password hashes; further requests get 503'),
+    WEBHEAD_STRETCHER_WAIT_MS_MAX: integerFrom(100, 25_000)
+      .default(15_000)
+      .describe('how long a password hash may stay queued before the request gets 503'),
+    WEBHEAD_LIMITS: flag.default(true).describe('enable rate limits'),
+    WEBHEAD_RATE_LIMIT_EXEMPT: addressRanges
+      .default([])
+      .describe('client addresses and CIDR ranges that may fill the whole queue of password hashes'),
+    WEBHEAD_CLIENT_ADDRESS_DEPTH: integerFrom(0, 10)
+      .default(0)
+      .describe(
+        'position of the client address from the right of X-Forwarded-For, one per trusted proxy or load balancer; 0 ignores the header, which clients could forge',
+      ),
+    WEBHEAD_CORS_ORIGIN: z
+      .string()
+      .regex(/^(\*|https?:\/\/[^\s/]+)$/, { error: '* or an origin' })
+      .default('*')
+      .describe('allowed CORS origin; * is safe because requests are signed and use no cookies'),
+    WEBHEAD_REDIRECT_DOMAIN: hostname.describe('pages redirect only to this domain and its subdomains'),
+    WEBHEAD_HAWK_SKEW_SECONDS: integerFrom(1, 3600)
+      .optional()
+      .describe(
+        'enables strict Hawk with this maximum clock skew, rejecting replayed and unsigned requests; if unset, checks are lenient, as clients expect',
+      ),
+    WEBHEAD_SESSION_IDLE_MS: sessionIdleMs,
+    WEBHEAD_SESSION_TOUCH_AFTER_MS: integerFrom(0, 30 * DAY_MS)
+      .default(HOUR_MS)
+      .describe("minimum interval between updates of a session's last access time, which avoids a write per request"),
+  })
+  .check((payload) => {
+    const { value } = payload;
+    const need = createIssueReporter(payload);
+    checkStore('WEBHEAD', value, need);
+    checkTlsFiles('WEBHEAD', value, need);
+    if (value.WEBHEAD_ENVIRONMENT === 'production') {
+      if (!value.WEBHEAD_PUBLIC_URL.startsWith('https:')) need('WEBHEAD_PUBLIC_URL', 'an https URL in production');
+      if (!value.WEBHEAD_CONTENT_URL.startsWith('https:')) need('WEBHEAD_CONTENT_URL', 'an https URL in production');
+      if (!value.WEBHEAD_LIMITS) need('WEBHEAD_LIMITS', 'true in production');
+      if (value.WEBHEAD_VERIFIER_VERSION === 0) need('WEBHEAD_VERIFIER_VERSION', '1 or 2 in production');
+    }
+  });
+
+export type WebheadConfig = Readonly<z.infer<typeof WEBHEAD_SETTINGS>>;
+
+/**
+ * Reads the WEBHEAD_* environment variables.
+ * @throws a single ConfigError that lists every invalid variable.
+ */
+export function readWebheadConfig(environment: Environment): WebheadConfig {
+  return readConfig('WEBHEAD_', WEBHEAD_SETTINGS, environment);
+}

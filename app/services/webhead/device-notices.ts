@@ -1,0 +1,91 @@
+/**
+ * Sends push notifications about account changes to devices. They are sent in the background and never delay a
+ * response.
+ */
+
+import { liveCredential } from '../../storage/live-tokens.ts';
+import type { AccountRecord, DeviceRecord } from '../../storage/records.ts';
+import type { WebheadService } from './service.ts';
+
+const HOUR_SECONDS = 3600;
+
+/**
+ * How long the push service holds a notification for an offline device. Devices discover new devices by themselves
+ * later.
+ */
+const TTL_SECONDS = {
+  device_connected: 0,
+  device_disconnected: 5 * HOUR_SECONDS,
+  password_changed: 6 * HOUR_SECONDS,
+  password_reset: 6 * HOUR_SECONDS,
+  account_destroyed: 5 * HOUR_SECONDS,
+} as const;
+
+interface DeviceNotice {
+  readonly event: keyof typeof TTL_SECONDS;
+  readonly data?: Readonly<Record<string, string>>;
+  /** The stored id of the session that caused the change. Its device is not notified. */
+  readonly by?: string | undefined;
+}
+
+/** Returns the account's devices whose sessions are still valid. */
+export async function liveDevices(
+  { reader, now, sessionIdleMs }: WebheadService,
+  account: AccountRecord,
+): Promise<readonly { device: DeviceRecord; lastAccessAt: number }[]> {
+  const devices = await reader.devicesOf(account);
+  return devices
+    .filter(
+      ({ session: token }) =>
+        liveCredential({ token, account }, { now: now(), idleMsMax: sessionIdleMs }) !== undefined,
+    )
+    .map(({ device, session }) => ({ device, lastAccessAt: session.lastAccessAt }));
+}
+
+/**
+ * Returns the devices to notify, or an empty list if the read fails. Call this before a write that removes devices,
+ * without awaiting it.
+ */
+export async function devicesToNotify(
+  service: WebheadService,
+  account: AccountRecord,
+): Promise<readonly DeviceRecord[]> {
+  // Skip unverified accounts: anyone can create them and register many push URLs that point at third-party servers.
+  if (!account.verified) return [];
+  try {
+    return (await liveDevices(service, account)).map(({ device }) => device);
+  } catch (error) {
+    service.log.warn({ err: error, uid: account.uid }, 'devices were not notified of a change to their account');
+    return [];
+  }
+}
+
+export function notifyDevices(
+  { push }: WebheadService,
+  devices: Promise<readonly DeviceRecord[]>,
+  { event, data, by }: DeviceNotice,
+): void {
+  const payload = JSON.stringify({ version: 1, command: `fxaccounts:${event}`, data });
+  void devices.then((all) =>
+    push.send(
+      all.filter(({ sessionStoredId }) => sessionStoredId !== by),
+      { payload, ttlSeconds: TTL_SECONDS[event] },
+    ),
+  );
+}
+
+/**
+ * Notifies the account's devices of a disconnect, including the disconnected device, which has no other way to find
+ * out. Sends nothing for a session without a device.
+ */
+export function notifyDisconnected(
+  service: WebheadService,
+  devices: Promise<readonly DeviceRecord[]>,
+  { isGone, by }: { readonly isGone: (device: DeviceRecord) => boolean; readonly by: string },
+): void {
+  void devices.then((all) => {
+    const gone = all.find(isGone);
+    if (gone !== undefined)
+      notifyDevices(service, devices, { event: 'device_disconnected', data: { id: gone.id }, by });
+  });
+}

@@ -1,0 +1,84 @@
+/**
+ * The webhead's rate limit client. It checks limits with the dbwriter, caches only blocks, and fails open if the
+ * dbwriter is unavailable.
+ */
+
+import { LRUCache } from 'lru-cache';
+import { normalizeEmail } from '../../domain/accounts/email-address.ts';
+import { serviceError } from '../../domain/accounts/service-errors.ts';
+import { createSiteOf, type SiteOf } from '../../platform/client-sites.ts';
+import { createLogThrottle, type Log } from '../../platform/log.ts';
+import type { LimitedAction } from '../../storage/commands/limit-commands.ts';
+import type { AccountWriter } from '../../storage/commands/table.ts';
+import { StoreUnavailable } from '../../storage/errors.ts';
+
+const BLOCKS_MAX = 10_000;
+/** Throttles logging so that a store outage does not flood the log. */
+const LOG_EVERY_MS = 10_000;
+
+interface LimitedRequest {
+  readonly action: LimitedAction;
+  readonly clientAddress: string;
+  readonly email?: string;
+}
+
+export interface Limiter {
+  /** Resolves if the request is allowed. @throws ServiceError with errno 114 and retryAfter */
+  check(request: LimitedRequest): Promise<void>;
+  /** Maps a client address to its site. Returns undefined if the address is exempt or limits are disabled. */
+  readonly siteOf: SiteOf;
+}
+
+export function createLimiter({
+  writer,
+  enabled,
+  exempt = [],
+  now,
+  log,
+}: {
+  writer: Pick<AccountWriter, 'checkLimit'>;
+  enabled: boolean;
+  /** Client addresses and CIDR ranges to which the per-address limits do not apply. */
+  exempt?: readonly string[];
+  now: () => number;
+  log: Log;
+}): Limiter {
+  const blockedUntil = new LRUCache<string, number>({ max: BLOCKS_MAX });
+  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now });
+
+  const checkRemote = async (request: LimitedRequest) => {
+    try {
+      return await writer.checkLimit({ ...request });
+    } catch (error) {
+      if (!(error instanceof StoreUnavailable)) throw error;
+      if (mayLog())
+        log.error({ err: error, action: request.action }, 'rate limits cannot be checked: allowing requests');
+      return { outcome: 'allowed' } as const;
+    }
+  };
+
+  return {
+    siteOf: enabled ? createSiteOf(exempt) : () => undefined,
+    check: async (request) => {
+      if (!enabled) return;
+      const keys = keysOf(request);
+      const until = Math.max(...Object.values(keys).map((key) => blockedUntil.get(key) ?? 0));
+      if (until > now()) throw tooMany(Math.ceil((until - now()) / 1000));
+      const result = await checkRemote(request);
+      if (result.outcome === 'allowed') return;
+      // Do not cache `address-and-email` blocks. A password reset lifts them early, possibly through another process.
+      if (result.scope !== 'address-and-email')
+        blockedUntil.set(keys[result.scope], now() + 1000 * result.retryAfterSeconds);
+      throw tooMany(result.retryAfterSeconds);
+    },
+  };
+}
+
+/** Returns the request's cache key for each block scope. */
+function keysOf({ action, clientAddress, email = '' }: LimitedRequest): Readonly<Record<'address' | 'email', string>> {
+  return { address: `${action} address ${clientAddress}`, email: `${action} email ${normalizeEmail(email)}` };
+}
+
+function tooMany(retryAfter: number) {
+  return serviceError('TOO_MANY_REQUESTS', { extras: { retryAfter } });
+}

@@ -1,0 +1,170 @@
+/** The account page, where users sign in, sign up and manage their account. */
+
+import type { AccountsClient } from '../../../../client/client.ts';
+import { AccountsError } from '../../../../client/errors.ts';
+import { listClients } from './attached-clients.ts';
+import { findFirefox, notifySignedOut, sendPasswordChange } from './firefox.ts';
+import { element, field, newPassword, onPress, onSubmit, Refusal, runAction } from './form.ts';
+import { withUnlockEmail } from './locked.ts';
+import { message } from './messages.ts';
+import { runSignIn, type SignedInUser } from './sign-in.ts';
+import { forgetSession, storeSession } from './stored-session.ts';
+import { showSyncData } from './sync-data.ts';
+import { show } from './views.ts';
+
+export function runAccountPage(client: AccountsClient, query: URLSearchParams): void {
+  /** The user who is signed in on this page. */
+  let current: SignedInUser | undefined;
+  const firefox = findFirefox();
+
+  const signIn = runSignIn(client, {
+    query,
+    firefox,
+    done: async (user) => {
+      current = user;
+      await showAccount();
+    },
+  });
+
+  const returnToSignIn = () => {
+    // Clear it even if the session came from Firefox, because the tab may have stored an earlier one.
+    forgetSession();
+    current = undefined;
+    for (const form of document.forms) form.reset();
+    signIn.begin();
+  };
+
+  /**
+   * Handles a sign-out or account deletion by the user. Once notified, Firefox ignores this page, so the sign-in form
+   * is not offered there.
+   */
+  const finishSignOut = (user: SignedInUser, outcome: 'signedOut' | 'destroyed'): string => {
+    returnToSignIn();
+    if (user.firefox === undefined) return message(outcome);
+    notifySignedOut(user, { isDeleted: outcome === 'destroyed' });
+    show('signed-out');
+    return `${message(outcome)} ${message('openFromFirefox')}`;
+  };
+
+  /**
+   * Runs an action, and returns to sign-in if the session was revoked. Another device can change the password or delete
+   * the account at any time.
+   */
+  const inSession = async (action: (user: SignedInUser) => Promise<string>): Promise<string> => {
+    if (current === undefined) return '';
+    try {
+      return await action(current);
+    } catch (error) {
+      if (!isSessionRevoked(error)) throw error;
+      returnToSignIn();
+      throw new Refusal(message('sessionEnded'));
+    }
+  };
+
+  const showAccount = async (): Promise<void> => {
+    await inSession(async (shown) => {
+      const { email, sessionToken } = shown;
+      const clients = await client.attachedClients(sessionToken);
+      element('who').textContent = email;
+      for (const owner of document.querySelectorAll('[name=owner]')) owner.setAttribute('value', email);
+      listClients(clients, (one) =>
+        inSession(async (user) => {
+          await client.endAttachedClient(user.sessionToken, one);
+          await showAccount();
+          return message('signedOutThere');
+        }),
+      );
+      show('signed-in');
+      // Not awaited, because this calls another service and the rest of the page works without it.
+      void client
+        .syncData(sessionToken)
+        .catch(() => undefined)
+        .then((syncData) => current === shown && showSyncData(syncData));
+      return '';
+    });
+  };
+
+  onSubmit('change', (fields) =>
+    inSession(async (user) => {
+      const passwords = { oldPassword: field(fields, 'oldPassword'), newPassword: newPassword(fields) };
+      const { email, sessionToken } = user;
+      const session = await withUnlockEmail(client, user, () =>
+        client.changePassword({ email, ...passwords, sessionToken }),
+      );
+      element<HTMLFormElement>('change').reset();
+      const changed = { ...user, sessionToken: session?.sessionToken ?? sessionToken };
+      current = changed;
+      if (user.firefox === undefined) storeSession(changed);
+      // The password has changed even if a later step fails. Say so, or the user would keep trying the old one.
+      const failures: string[] = [];
+      if (user.firefox !== undefined)
+        await sendPasswordChange(user.firefox, changed).catch(() => failures.push(message('firefoxNotTold')));
+      await showAccount().catch((error: unknown) =>
+        failures.push(error instanceof Refusal ? error.message : message('listOutdated')),
+      );
+      if (failures.length > 0) throw new Refusal([message('passwordChanged'), ...failures].join(' '));
+      return message('passwordChanged');
+    }),
+  );
+
+  onSubmit('delete-stored', (fields) =>
+    inSession(async (user) => {
+      const credentials = { email: user.email, password: field(fields, 'password') };
+      const { isStoredHere } = await withUnlockEmail(client, user, () => client.deleteSyncData(credentials));
+      element<HTMLFormElement>('delete-stored').reset();
+      showSyncData({ isStoredHere, collections: {} });
+      return message(isStoredHere ? 'storedDeleted' : 'storedElsewhere');
+    }),
+  );
+
+  onSubmit('destroy', (fields) =>
+    inSession(async (user) => {
+      const credentials = { email: user.email, password: field(fields, 'password') };
+      await withUnlockEmail(client, user, () => client.destroyAccount(credentials));
+      return finishSignOut(user, 'destroyed');
+    }),
+  );
+
+  onPress('sign-out-others', () =>
+    inSession(async (user) => {
+      await client.endOtherClients(user.sessionToken);
+      await showAccount();
+      return message('signedOutElsewhere');
+    }),
+  );
+
+  onPress('sign-out', () =>
+    inSession(async (user) => {
+      // Revoke the whole attached client, which may also hold refresh tokens, for example on a phone.
+      const own = (await client.attachedClients(user.sessionToken)).find(({ isCurrentSession }) => isCurrentSession);
+      await (own === undefined
+        ? client.destroySession(user.sessionToken)
+        : client.endAttachedClient(user.sessionToken, own));
+      return finishSignOut(user, 'signedOut');
+    }),
+  );
+
+  // Recheck the session when the user returns to this tab, because another tab or device may have revoked it.
+  document.addEventListener('visibilitychange', async () => {
+    const user = current;
+    if (document.hidden || user === undefined) return;
+    const error = await client.sessionStatus(user.sessionToken).catch((reason: unknown) => reason);
+    // A password change on this page may have replaced the session meanwhile.
+    if (isSessionRevoked(error) && current === user) void runAction([], () => inSession(() => Promise.reject(error)));
+  });
+
+  void Promise.all([firefox, signIn.begun]).then(([found]) => {
+    const { email, uid, sessionToken, verified } = found?.user ?? {};
+    // After an interrupted sign-in, Firefox has a session but no keys, so the user must sign in again.
+    if (!email || !uid || !sessionToken || !verified || signIn.isWanted()) return;
+    current = { email, uid, sessionToken, firefox: found };
+    void runAction([], async () => {
+      await showAccount();
+      return '';
+    });
+  });
+}
+
+function isSessionRevoked(error: unknown): boolean {
+  return error instanceof AccountsError && error.is('INVALID_TOKEN');
+}

@@ -1,0 +1,91 @@
+/** Completes the OAuth flow for the application that opened the sign-in page: Firefox or a relying service. */
+
+import type { AccountsClient, AuthorizationParameters, Session } from '../../../../client/client.ts';
+import { deriveSyncKey, encryptForBrowser } from '../../../../client/scoped-keys.ts';
+import { type BrowserUser, beginFlow, type EngineChoice, type Firefox, sendAccount, sendCode } from './firefox.ts';
+import { Refusal } from './form.ts';
+import { message } from './messages.ts';
+
+/** A session, plus the key fetch credentials if it is new and keys were requested. */
+export type OpenedSession = BrowserUser & Partial<Pick<Session, 'keyFetchToken' | 'unwrapBkey'>>;
+
+/** The authorization parameters. Includes the URL's other query parameters, which the service ignores. */
+interface Authorization extends AuthorizationParameters {
+  /** The client's public key, if it requests the keys of its scopes. */
+  readonly keys_jwk?: string;
+}
+
+/** Reads the authorization request from the query. @returns undefined if the page was not opened for an OAuth flow */
+export function requestedAuthorization(query: URLSearchParams): Authorization | undefined {
+  const asked: object = Object.fromEntries(query);
+  // An app without a PKCE challenge must get an error. Firefox, identified by `context`, can start its flow later.
+  const isRequested = 'client_id' in asked && ('code_challenge' in asked || !('context' in asked));
+  return isRequested ? (asked as Authorization) : undefined;
+}
+
+interface FirefoxSignIn {
+  readonly firefox: Firefox;
+  readonly opened: OpenedSession;
+  readonly engines: EngineChoice | undefined;
+}
+
+/** Hands the session over to Firefox. @returns the keys, which Firefox later receives with its authorization code */
+export async function openInFirefox(
+  client: AccountsClient,
+  { firefox, opened, engines }: FirefoxSignIn,
+): Promise<Keys> {
+  const { email, uid, sessionToken } = opened;
+  const keys = await fetchKeys(client, opened);
+  await sendAccount(firefox, { email, uid, sessionToken }, engines);
+  return keys;
+}
+
+/**
+ * Sends Firefox an authorization code, which it exchanges for tokens and keys.
+ * @param asked the parameters from the page URL, for versions that cannot start a new flow
+ */
+export async function signInFirefox(
+  client: AccountsClient,
+  { firefox, opened, engines, keys, asked }: FirefoxSignIn & { keys: Keys; asked: Authorization | undefined },
+): Promise<void> {
+  const parameters = ((await beginFlow(firefox)) as Authorization | undefined) ?? asked;
+  if (parameters === undefined) throw new Refusal(message('openFromFirefox'));
+  const { code, state } = await authorize(client, { opened, keys, asked: parameters });
+  await sendCode(firefox, { code, state }, engines);
+}
+
+/** @returns the relying service's redirect URL with the authorization code */
+export async function authorizeRelyingService(
+  client: AccountsClient,
+  { opened, asked }: { opened: OpenedSession; asked: Authorization },
+): Promise<string> {
+  const keys = await fetchKeys(client, opened);
+  return (await authorize(client, { opened, keys, asked })).redirect;
+}
+
+type Keys = { readonly kB: string } | undefined;
+
+/** A key fetch token can be used once. */
+async function fetchKeys(client: AccountsClient, { keyFetchToken, unwrapBkey }: OpenedSession): Promise<Keys> {
+  if (crypto.subtle === undefined) throw new Refusal(message('insecure'));
+  if (keyFetchToken === undefined || unwrapBkey === undefined) return undefined;
+  return client.fetchKeys({ keyFetchToken, unwrapBkey });
+}
+
+async function authorize(
+  client: AccountsClient,
+  { opened, keys, asked }: { opened: OpenedSession; keys: Keys; asked: Authorization },
+) {
+  const { keys_jwk: keysJwk, ...parameters } = asked;
+  const { client_id: clientId, scope } = parameters;
+  if (keys === undefined || keysJwk === undefined) return client.authorize(opened.sessionToken, parameters);
+  const keyData = await client.scopedKeyData(opened.sessionToken, { clientId, scope });
+  const scopedKeys = Object.entries(keyData).map(([one, { keyRotationTimestamp: keysChangedAt }]) =>
+    deriveSyncKey({ kB: keys.kB, keysChangedAt, scope: one }),
+  );
+  if (scopedKeys.length === 0) return client.authorize(opened.sessionToken, parameters);
+  const encrypted = await encryptForBrowser(scopedKeys, keysJwk).catch((cause: unknown) => {
+    throw new Refusal(`${message('invalidRequest')} keys_jwk`, { cause });
+  });
+  return client.authorize(opened.sessionToken, { ...parameters, keys_jwe: encrypted });
+}

@@ -1,0 +1,39 @@
+/** The forgot-password page. It requests the reset email and reports delivery failures. */
+
+import type { AccountsClient } from '../../../../client/client.ts';
+import { AccountsError } from '../../../../client/errors.ts';
+import { element, emailAddress, onSubmit, Refusal } from './form.ts';
+import { POLL_EVERY_MS, showMailStatus } from './mail-status.ts';
+import { message } from './messages.ts';
+
+/** Long enough for the mail server to reject the email or time out. */
+const MAX_POLLS = 45;
+
+export function runForgotPage(client: AccountsClient, query: URLSearchParams): void {
+  const given = query.get('email');
+  if (given !== null) element('forgot').querySelector('input')?.setAttribute('value', given);
+
+  /** The token from the latest request. */
+  let newest: string | undefined;
+  const watchMail = async (passwordForgotToken: string): Promise<void> => {
+    newest = passwordForgotToken;
+    for (let polls = 0; polls < MAX_POLLS; polls += 1) {
+      await new Promise((resolve) => setTimeout(resolve, POLL_EVERY_MS));
+      const status = await client.forgotStatus(passwordForgotToken).catch(() => undefined);
+      if (newest !== passwordForgotToken) return;
+      if (status !== undefined) showMailStatus(status);
+    }
+  };
+
+  onSubmit('forgot', async (fields) => {
+    const { passwordForgotToken, mailFailedAt } = await client
+      .sendForgotCode(emailAddress(fields))
+      .catch((error: unknown) => {
+        throw error instanceof AccountsError && error.is('TOO_MANY_REQUESTS')
+          ? new Refusal(message('resetLimited'))
+          : error;
+      });
+    void watchMail(passwordForgotToken);
+    return message(mailFailedAt === undefined ? 'mailSent' : 'mailTriedAgain');
+  });
+}

@@ -1,0 +1,35 @@
+/** Resends the unlock email when a user enters a password for a locked account. */
+
+import type { AccountsClient } from '../../../../client/client.ts';
+import { AccountsError } from '../../../../client/errors.ts';
+import { Refusal } from './form.ts';
+import { message } from './messages.ts';
+
+/**
+ * Runs a password-authenticated action. If the account is locked, resends the unlock link, because the original email
+ * may be old.
+ */
+export async function withUnlockEmail<Result>(
+  client: AccountsClient,
+  { email }: { readonly email: string },
+  action: () => Promise<Result>,
+): Promise<Result> {
+  try {
+    return await action();
+  } catch (error) {
+    if (!(error instanceof AccountsError && error.is('ACCOUNT_LOCKED'))) throw error;
+    const mailFailedAt = await mailLink(client, email);
+    throw mailFailedAt === undefined ? error : new Refusal(message('lockedUnsent'));
+  }
+}
+
+/** @returns the time at which the previous unlock email failed, if it did. */
+async function mailLink(client: AccountsClient, email: string): Promise<number | undefined> {
+  try {
+    return (await client.sendUnlockCode(email)).mailFailedAt;
+  } catch (error) {
+    // The email limit is reached, so the mailbox already contains the link.
+    if (error instanceof AccountsError && error.is('TOO_MANY_REQUESTS')) return undefined;
+    throw error;
+  }
+}

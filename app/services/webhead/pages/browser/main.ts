@@ -1,0 +1,77 @@
+/**
+ * Browser entry point for all pages. It removes codes and tokens from the address bar and starts the page's handler.
+ */
+
+import { type AccountsClient, createAccountsClient } from '../../../../client/client.ts';
+import { isRedirectUrl } from '../../../../domain/accounts/redirect-url.ts';
+import { runAccountPage } from './account.ts';
+import { runForgotPage } from './forgot.ts';
+import { element, newPassword, onSubmit, Refusal } from './form.ts';
+import { message } from './messages.ts';
+import { runVerifyPage } from './verify.ts';
+
+/** A user is waiting, so fail fast instead of retrying for long. */
+const RETRY_AFTER_MS_MAX = 5000;
+
+const { page = '', url = '', redirectDomain = '' } = document.body.dataset;
+const query = new URLSearchParams(location.search);
+
+/** Returns a query parameter of the emailed link. @throws Refusal if it is missing */
+function ofLink(name: string): string {
+  const value = query.get(name);
+  if (value === null || value === '') throw new Refusal(message('linkBroken'));
+  return value;
+}
+
+/**
+ * Hides a completed form and shows a link to `redirectTo`. Anyone can craft that parameter, so it is validated again
+ * and never followed automatically.
+ */
+function finish(form: string): void {
+  element(form).hidden = true;
+  const redirectTo = query.get('redirectTo') ?? '';
+  if (!isRedirectUrl(redirectTo, redirectDomain)) return;
+  const onward = element<HTMLAnchorElement>('onward');
+  onward.href = redirectTo;
+  onward.textContent = `${message('continueTo')} ${onward.hostname}`;
+  onward.hidden = false;
+}
+
+function runResetPage(client: AccountsClient): void {
+  // A code can be exchanged only once, so keep the reset token for retries.
+  let accountResetToken: string | undefined;
+  element('reset')
+    .querySelector('input')
+    ?.setAttribute('value', query.get('email') ?? '');
+  onSubmit('reset', async (fields) => {
+    const password = newPassword(fields);
+    accountResetToken ??= await client.verifyForgotCode(ofLink('token'), ofLink('code'));
+    await client.resetAccount({ accountResetToken, email: ofLink('email'), newPassword: password });
+    finish('reset');
+    return message('passwordSet');
+  });
+}
+
+const RUN: Readonly<Record<string, (client: AccountsClient) => void>> = {
+  account: (client) => runAccountPage(client, query),
+  forgot: (client) => runForgotPage(client, query),
+  reset: runResetPage,
+  verify: (client) => runVerifyPage(client, { ofLink, finish }),
+  unlock: (client) =>
+    onSubmit('unlock', async () => {
+      await client.unlockAccount({ uid: ofLink('uid'), code: ofLink('code') });
+      finish('unlock');
+      return message('unlocked');
+    }),
+};
+
+const { origin } = new URL(url);
+if (location.origin === origin) {
+  // Emailed links contain a secret. Keep it out of the browser history and away from bystanders.
+  if (page !== 'account') history.replaceState(null, '', location.pathname);
+  RUN[page]?.(createAccountsClient({ url, retryAfterMsMax: RETRY_AFTER_MS_MAX }));
+} else {
+  // Signatures are valid only for the public origin, so redirect there. A server-side redirect could loop behind a
+  // proxy.
+  location.replace(origin + location.pathname + location.search + location.hash);
+}

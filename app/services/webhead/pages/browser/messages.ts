@@ -1,0 +1,177 @@
+/** Localized status and error messages for the pages. */
+
+import { AccountsError } from '../../../../client/errors.ts';
+import { SERVICE_ERRORS } from '../../../../domain/accounts/service-errors.ts';
+import { BrowserRefused } from './web-channel.ts';
+
+const ENGLISH = {
+  working: 'One moment…',
+  verified: 'Your account is active. You can close this page.',
+  signUpReplaced: 'This sign-up has expired, or a newer one has replaced it. Use the newest email, or sign up again.',
+  resetLimited: 'Too many requests. If your mailbox has a reset link from the last hour, use the newest one.',
+  unlocked: 'Your account is unlocked. You can close this page.',
+  passwordSet: 'Your new password is set. Sign in with it on your devices.',
+  passwordChanged: 'Your password is changed.',
+  firefoxNotTold: 'Firefox was not updated and may ask you to sign in again.',
+  listOutdated: 'Your device list could not be refreshed.',
+  mailSent: 'Check your inbox: a link is on its way.',
+  mailTriedAgain: 'The last attempt to send the email failed. We are retrying now.',
+  firefoxSignedIn: 'Firefox is signed in, and syncs. You can close this page.',
+  openFromFirefox: 'To sign in, begin in the settings of Firefox.',
+  notLinked: 'Nothing was changed in this browser.',
+  insecure: 'Your browser can create keys only on secure pages. Open this page at its https address.',
+  signedOut: 'You are signed out.',
+  signedOutThere: 'That device or app is signed out.',
+  signedOutElsewhere: 'All other devices and apps are signed out.',
+  destroyed: 'Your account is deleted.',
+  aBrowser: 'A browser',
+  on: 'on',
+  here: 'you are here',
+  lastSync: 'last used Sync',
+  storedNothing: 'Nothing yet.',
+  storedEncrypted: 'which only your devices can read.',
+  storedElsewhere: 'Another service stores what you sync. Check your usage there.',
+  storedUnknown: 'Your storage usage is not available right now.',
+  storedDeleted: 'Your stored data has been deleted.',
+  signOut: 'Sign out',
+  linkBroken: 'This link is incomplete. Open it again from the mail.',
+  noAddress: 'Enter a valid email address, such as me@example.org.',
+  passwordsDiffer: 'The two passwords differ.',
+  codeUsed: 'This link is not valid any more. Ask for a new one.',
+  unknownAccount: 'There is no account with this address.',
+  wrongPassword: 'The password is incorrect.',
+  accountExists: 'There is an account with this address already. Sign in instead.',
+  locked: 'The account is locked. Check your inbox for the unlock link.',
+  lockedUnsent: 'The account is locked. The last attempt to email the unlock link failed. We are retrying now.',
+  tooMany: 'Too many tries. Wait a while, then try again.',
+  unverified: 'Activate your account first: follow the link that we mailed you.',
+  mustReset: 'This account needs a new password. Ask for a link to reset it.',
+  sessionEnded: 'You were signed out. Sign in again.',
+  continueTo: 'Continue to',
+  unknownClient: 'This server does not know the app that sent you here. Ask the operator of the server to add it.',
+  wrongRedirect:
+    'The app that sent you here gave a return address that is not registered for it. Tell the operator of the app.',
+  wrongScope:
+    'The app that sent you here asks for access that this server does not allow it. Tell the operator of the app.',
+  unsupportedFlow:
+    'The app that sent you here must use the OAuth code flow with PKCE (S256), and does not. Tell the operator of the app.',
+  unsupportedLevel:
+    'The app that sent you here requires more than a password, such as a second factor. This server does not offer that.',
+  invalidRequest: 'The request has a missing or invalid value:',
+  tooManyDevices:
+    'Firefox is signed in, but it cannot be added to your devices: the account has too many. Sign some of them out.',
+  wrongClock: 'The clocks of this device and the server differ too much. Check the date and time of this device.',
+  wrongSignature:
+    'The server rejected the signature of the request. Its public URL or its proxy may be misconfigured: tell its operator.',
+  refused: 'The server refused the request:',
+  browserRefused: 'That did not work. Firefox reported:',
+  failed: 'That did not work. Try again in a moment.',
+};
+type MessageName = keyof typeof ENGLISH;
+
+const BRAZILIAN_PORTUGUESE: Record<MessageName, string> = {
+  working: 'Um momento…',
+  verified: 'Sua conta está ativa. Você pode fechar esta página.',
+  signUpReplaced:
+    'Este cadastro expirou ou foi substituído por outro. Use o e-mail mais recente ou crie a conta de novo.',
+  resetLimited: 'Pedidos demais. Se sua caixa de entrada tem um link da última hora, use o mais recente.',
+  unlocked: 'Sua conta está desbloqueada. Você pode fechar esta página.',
+  passwordSet: 'Sua nova senha está definida. Entre com ela nos seus dispositivos.',
+  passwordChanged: 'Sua senha foi alterada.',
+  firefoxNotTold: 'O Firefox não tomou nota disso e pode pedir que você entre de novo.',
+  listOutdated: 'A lista dos seus dispositivos não pôde ser atualizada.',
+  mailSent: 'Veja sua caixa de entrada: um link está a caminho.',
+  mailTriedAgain: 'A última tentativa de enviar o e-mail falhou. Estamos tentando de novo agora.',
+  firefoxSignedIn: 'O Firefox está conectado e sincroniza. Você pode fechar esta página.',
+  openFromFirefox: 'Para entrar, comece nas configurações do Firefox.',
+  notLinked: 'Nada foi alterado neste navegador.',
+  insecure: 'Seu navegador só cria chaves em páginas que chegam por https. Abra esta pelo endereço https.',
+  signedOut: 'Você saiu.',
+  signedOutThere: 'A sessão foi encerrada.',
+  signedOutElsewhere: 'Todos os outros dispositivos e aplicativos foram desconectados.',
+  destroyed: 'Sua conta foi excluída.',
+  aBrowser: 'Um navegador',
+  on: 'no',
+  here: 'você está aqui',
+  lastSync: 'usou o Sync pela última vez',
+  storedNothing: 'Nada ainda.',
+  storedEncrypted: 'que só seus dispositivos podem ler.',
+  storedElsewhere: 'Outro serviço guarda o que você sincroniza: pergunte lá quanto é.',
+  storedUnknown: 'Não foi possível saber agora quanto é.',
+  storedDeleted: 'O que estava guardado foi excluído.',
+  signOut: 'Sair',
+  linkBroken: 'Este link está incompleto. Abra-o de novo a partir do e-mail.',
+  noAddress: 'Isso não é um endereço de e-mail: ele tem a forma eu@example.org.',
+  passwordsDiffer: 'As duas senhas são diferentes.',
+  codeUsed: 'Este link não é mais válido. Peça um novo.',
+  unknownAccount: 'Não há conta com este endereço.',
+  wrongPassword: 'A senha não está certa.',
+  accountExists: 'Já existe uma conta com este endereço. Entre com ela.',
+  locked: 'A conta está bloqueada. Veja sua caixa de entrada para o link que a desbloqueia.',
+  lockedUnsent:
+    'A conta está bloqueada. A última tentativa de enviar o link que a desbloqueia falhou. Estamos tentando de novo agora.',
+  tooMany: 'Tentativas demais. Espere um pouco e tente de novo.',
+  unverified: 'Ative sua conta primeiro: siga o link que enviamos por e-mail.',
+  mustReset: 'Esta conta precisa de uma nova senha. Peça um link para redefini-la.',
+  sessionEnded: 'Sua sessão terminou. Entre de novo.',
+  continueTo: 'Continuar para',
+  unknownClient:
+    'Este servidor não conhece o aplicativo que enviou você para cá. Peça ao operador do servidor que o adicione.',
+  wrongRedirect:
+    'O aplicativo que enviou você para cá informou um endereço de retorno não registrado. Avise o operador do aplicativo.',
+  wrongScope:
+    'O aplicativo que enviou você para cá pede um acesso que este servidor não lhe permite. Avise o operador do aplicativo.',
+  unsupportedFlow:
+    'O aplicativo que enviou você para cá precisa usar o fluxo de código do OAuth com PKCE (S256), e não usa. Avise o operador do aplicativo.',
+  unsupportedLevel:
+    'O aplicativo que enviou você para cá exige mais que uma senha, como um segundo fator. Este servidor não oferece isso.',
+  invalidRequest: 'A solicitação tem um valor ausente ou inválido:',
+  tooManyDevices:
+    'O Firefox está conectado, mas não pode ser adicionado aos seus dispositivos: a conta tem dispositivos demais. Desconecte alguns.',
+  wrongClock:
+    'Os relógios deste dispositivo e do servidor estão muito diferentes. Verifique a data e a hora deste dispositivo.',
+  wrongSignature:
+    'O servidor rejeitou a assinatura da solicitação. A URL pública ou o proxy dele podem estar mal configurados: avise o operador.',
+  refused: 'O servidor recusou a solicitação:',
+  browserRefused: 'Não deu certo. O Firefox informou:',
+  failed: 'Não deu certo. Tente de novo em um momento.',
+};
+
+const MESSAGES = document.documentElement.lang === 'pt-BR' ? BRAZILIAN_PORTUGUESE : ENGLISH;
+
+export function message(name: MessageName): string {
+  return MESSAGES[name];
+}
+
+const BY_ERRNO: ReadonlyMap<number, MessageName> = new Map([
+  [SERVICE_ERRORS.ACCOUNT_EXISTS.errno, 'accountExists'],
+  [SERVICE_ERRORS.UNKNOWN_ACCOUNT.errno, 'unknownAccount'],
+  [SERVICE_ERRORS.INCORRECT_PASSWORD.errno, 'wrongPassword'],
+  [SERVICE_ERRORS.INCORRECT_EMAIL_CASE.errno, 'wrongPassword'],
+  [SERVICE_ERRORS.INVALID_VERIFICATION_CODE.errno, 'codeUsed'],
+  [SERVICE_ERRORS.INVALID_TOKEN.errno, 'codeUsed'],
+  [SERVICE_ERRORS.TOO_MANY_REQUESTS.errno, 'tooMany'],
+  [SERVICE_ERRORS.ACCOUNT_LOCKED.errno, 'locked'],
+  [SERVICE_ERRORS.UNVERIFIED_ACCOUNT.errno, 'unverified'],
+  [SERVICE_ERRORS.ACCOUNT_MUST_BE_RESET.errno, 'mustReset'],
+  [SERVICE_ERRORS.UNKNOWN_CLIENT.errno, 'unknownClient'],
+  [SERVICE_ERRORS.INCORRECT_REDIRECT_URI.errno, 'wrongRedirect'],
+  [SERVICE_ERRORS.INVALID_SCOPES.errno, 'wrongScope'],
+  [SERVICE_ERRORS.INVALID_RESPONSE_TYPE.errno, 'unsupportedFlow'],
+  [SERVICE_ERRORS.MISSING_PKCE_PARAMETERS.errno, 'unsupportedFlow'],
+  [SERVICE_ERRORS.UNSUPPORTED_ACR_VALUES.errno, 'unsupportedLevel'],
+  [SERVICE_ERRORS.INVALID_TIMESTAMP.errno, 'wrongClock'],
+  [SERVICE_ERRORS.INVALID_SIGNATURE.errno, 'wrongSignature'],
+]);
+
+/** Returns the message for an error. Suggests a retry only after a network or server failure. */
+export function failureMessage(error: unknown): string {
+  if (error instanceof BrowserRefused) return `${message('browserRefused')} ${error.message}`;
+  if (!(error instanceof AccountsError)) return message('failed');
+  const known = BY_ERRNO.get(error.errno);
+  if (known !== undefined) return message(known);
+  if (error.statusCode >= 500) return message('failed');
+  const { param, validation } = error.extras as { param?: string; validation?: { keys?: readonly string[] } };
+  const field = param ?? validation?.keys?.join(', ');
+  return field === undefined ? `${message('refused')} ${error.message}` : `${message('invalidRequest')} ${field}`;
+}

@@ -1,0 +1,243 @@
+/**
+ * The sign-in and sign-up flow: handles the forms, waits for email verification, and hands the session to Firefox or a
+ * relying service.
+ */
+
+import type { AccountsClient, MailStatus } from '../../../../client/client.ts';
+import { AccountsError } from '../../../../client/errors.ts';
+import { DEVICES_MAX } from '../../../../domain/accounts/device-limit.ts';
+import {
+  authorizeRelyingService,
+  type OpenedSession,
+  openInFirefox,
+  requestedAuthorization,
+  signInFirefox,
+} from './authorization.ts';
+import { type BrowserUser, type EngineChoice, type Firefox, findFirefox, mayLink } from './firefox.ts';
+import { element, emailAddress, field, newPassword, onPress, onSubmit, Refusal, runAction } from './form.ts';
+import { withUnlockEmail } from './locked.ts';
+import { POLL_EVERY_MS, showMailStatus } from './mail-status.ts';
+import { message } from './messages.ts';
+import { forgetSession, type StoredSession, storedSession, storeSession } from './stored-session.ts';
+import { show } from './views.ts';
+
+/** Stops an abandoned page from polling forever. */
+const MAX_POLLS = 1800;
+
+interface SignInOptions {
+  readonly query: URLSearchParams;
+  readonly firefox: Promise<Firefox | undefined>;
+  /** Called after a successful sign-in. */
+  readonly done: (user: SignedInUser) => Promise<void>;
+}
+
+export interface SignedInUser extends BrowserUser {
+  /** Set if Firefox owns the session. */
+  readonly firefox: Firefox | undefined;
+}
+
+export function runSignIn(client: AccountsClient, { query, firefox, done }: SignInOptions) {
+  const asked = requestedAuthorization(query);
+  /** Whether Firefox opened the page to sign itself in. */
+  const isForFirefox = query.get('context')?.includes('webchannel') === true;
+  const isForAccount = !isForFirefox && asked === undefined;
+  let waiting: { readonly opened: OpenedSession; readonly engines: EngineChoice | undefined } | undefined;
+  let hasBegun = false;
+
+  const begin = () => {
+    waiting = undefined;
+    show(query.get('action') === 'signup' ? 'signing-up' : 'signing-in');
+  };
+
+  /**
+   * @returns the Firefox instance that opened the page to sign in, if any
+   * @throws Refusal if Firefox does not respond, which also happens after a sign-out
+   */
+  const findRequestingFirefox = async (): Promise<Firefox | undefined> => {
+    if (!isForFirefox) return undefined;
+    // Probe again only if the first probe succeeded, because a timeout takes seconds.
+    const found = (await firefox) && (await findFirefox());
+    // Firefox never responds to a page that is not served over HTTPS.
+    if (found === undefined) throw new Refusal(message(isSecureContext ? 'openFromFirefox' : 'insecure'));
+    return found;
+  };
+
+  const beginWork = async (): Promise<void> => {
+    hasBegun = true;
+    await findRequestingFirefox();
+  };
+
+  /** Revokes the session if the action fails, so that it does not linger in the user's device list. */
+  const revokeOnError = async <Result>(session: StoredSession, action: () => Promise<Result>): Promise<Result> => {
+    try {
+      return await action();
+    } catch (error) {
+      revokeInBackground(session);
+      throw error;
+    }
+  };
+  /** Not awaited, so that the user sees the error without delay. */
+  const revokeInBackground = ({ sessionToken }: StoredSession): void =>
+    void client.destroySession(sessionToken).catch(() => undefined);
+
+  /** @throws Refusal if the user declines to link this account to the browser */
+  const checkLink = async (account: { readonly email: string; readonly uid?: string }): Promise<void> => {
+    if (isForFirefox && !(await mayLink(account))) throw new Refusal(message('notLinked'));
+  };
+
+  const store = (session: StoredSession): void => {
+    const before = storedSession();
+    // Revoke an earlier session that could not be resumed because the service was unavailable.
+    if (before !== undefined && before.sessionToken !== session.sessionToken) revokeInBackground(before);
+    storeSession(session);
+  };
+
+  const completeOrAwaitVerification = async (
+    session: Omit<OpenedSession, 'email'>,
+    engines?: EngineChoice,
+  ): Promise<string> => {
+    if (isForAccount) store(session);
+    // Use the account's stored spelling of the address, which is where email is sent.
+    const { email, verified, ...mail } = await client.emailStatus(session.sessionToken);
+    const opened = { ...session, email };
+    if (verified) return completeSignIn(opened, engines);
+    waiting = { opened, engines };
+    element('unconfirmed').textContent = email;
+    showMailStatus(mail);
+    show('confirming');
+    void pollVerification(waiting);
+    return '';
+  };
+
+  /** Polls until the address is verified or the user leaves this step. */
+  const pollVerification = async (wait: NonNullable<typeof waiting>): Promise<void> => {
+    for (let polls = 1; ; polls += 1) {
+      await new Promise((resolve) => setTimeout(resolve, POLL_EVERY_MS));
+      const status = await client.emailStatus(wait.opened.sessionToken).catch((error: unknown) => error);
+      if (waiting !== wait) return;
+      showMailStatus(status as MailStatus);
+      const isVerified = (status as { readonly verified?: boolean }).verified === true;
+      const isOver = polls === MAX_POLLS || (status instanceof AccountsError && status.is('INVALID_TOKEN'));
+      if (!isVerified && !isOver) continue;
+      await runAction([], async () => {
+        try {
+          if (!isVerified) throw new Refusal(message('sessionEnded'));
+          return await completeSignIn(wait.opened, wait.engines);
+        } catch (error) {
+          // Keys can be fetched only once, so a failed sign-in must start over.
+          begin();
+          throw error;
+        }
+      });
+      return;
+    }
+  };
+
+  const completeSignIn = async (opened: OpenedSession, engines: EngineChoice | undefined): Promise<string> => {
+    // Firefox or a relying service may own the session from here on, so switching accounts must not revoke it.
+    waiting = undefined;
+    const { email, uid, sessionToken } = opened;
+    const requester = await revokeOnError(opened, findRequestingFirefox);
+    // Check the device limit here, because Firefox registers its own device and does not report a rejection.
+    const devices = requester === undefined ? [] : await client.devices(sessionToken).catch(() => []);
+    if (requester !== undefined) {
+      const signIn = { firefox: requester, opened, engines };
+      const keys = await revokeOnError(opened, () => openInFirefox(client, signIn));
+      await signInFirefox(client, { ...signIn, keys, asked });
+    } else if (asked !== undefined) {
+      location.assign(await revokeOnError(opened, () => authorizeRelyingService(client, { opened, asked })));
+      return message('working');
+    }
+    await done({ email, uid, sessionToken, firefox: requester });
+    if (devices.length >= DEVICES_MAX) throw new Refusal(message('tooManyDevices'));
+    return isForFirefox ? message('firefoxSignedIn') : '';
+  };
+
+  const keys = isForFirefox || asked !== undefined;
+  onSubmit('sign-in', async (fields) => {
+    await beginWork();
+    const credentials = { email: emailAddress(fields), password: field(fields, 'password') };
+    const session = await withUnlockEmail(client, credentials, () => client.login({ ...credentials, keys }));
+    await revokeOnError(session, () => checkLink({ email: credentials.email, uid: session.uid }));
+    return completeOrAwaitVerification(session);
+  });
+  onSubmit('sign-up', async (fields) => {
+    await beginWork();
+    const credentials = { email: emailAddress(fields), password: newPassword(fields) };
+    await checkLink({ email: credentials.email });
+    const session = await client.createAccount({ ...credentials, keys });
+    return completeOrAwaitVerification(session, isForFirefox ? chosenEngines(fields) : undefined);
+  });
+
+  onPress('resend', async () => {
+    if (waiting === undefined) return '';
+    const { mailFailedAt } = await client.resendVerifyCode(waiting.opened.sessionToken);
+    return message(mailFailedAt === undefined ? 'mailSent' : 'mailTriedAgain');
+  });
+  onPress('leave', async () => {
+    if (waiting !== undefined) revokeInBackground(waiting.opened);
+    waiting = undefined;
+    if (isForAccount) forgetSession();
+    show('signing-in');
+    return '';
+  });
+  onPress('to-sign-in', async () => {
+    show('signing-in');
+    return '';
+  });
+  onPress('to-sign-up', async () => {
+    show('signing-up');
+    return '';
+  });
+
+  fillEmail(query.get('email'));
+  void firefox.then((found) => {
+    fillEmail(found?.user?.email);
+    if (isForFirefox && found !== undefined) offerEngines(found.engines);
+  });
+
+  /** Resumes the stored session after a page reload. */
+  const resumeStoredSession = async (stored: StoredSession): Promise<string> => {
+    try {
+      const statusText = await completeOrAwaitVerification(stored);
+      hasBegun = true;
+      return statusText;
+    } catch (error) {
+      begin();
+      if (!(error instanceof AccountsError && error.is('INVALID_TOKEN'))) throw error;
+      forgetSession();
+      throw new Refusal(message('sessionEnded'));
+    }
+  };
+  const stored = isForAccount ? storedSession() : undefined;
+  if (stored === undefined) begin();
+  return {
+    begin,
+    /** Resolves once the stored session has been resumed or found invalid. */
+    begun: stored === undefined ? Promise.resolve() : runAction([], () => resumeStoredSession(stored)),
+    /**
+     * Whether the user started a sign-in or the page was opened for one. Firefox can request one even if it has a
+     * session.
+     */
+    isWanted: () => hasBegun || asked !== undefined,
+  };
+}
+
+function fillEmail(email: string | null | undefined): void {
+  for (const input of document.querySelectorAll<HTMLInputElement>('#signing-in [name=email], #signing-up [name=email]'))
+    if (input.value === '') input.value = email ?? '';
+}
+
+/** Shows only the Sync engines that this browser supports. */
+function offerEngines(engines: readonly string[]): void {
+  const boxes = [...element('engines').querySelectorAll('input')];
+  for (const box of boxes) if (!engines.includes(box.value)) box.closest('label')?.remove();
+  element('engines').hidden = engines.length === 0;
+}
+
+/** Reads the engine choice from the sign-up form. Existing users have already chosen. */
+function chosenEngines(fields: FormData): EngineChoice {
+  const offeredEngines = [...element('engines').querySelectorAll('input')].map(({ value }) => value);
+  const chosen = fields.getAll('engine');
+  return { offeredEngines, declinedEngines: offeredEngines.filter((engine) => !chosen.includes(engine)) };
+}

@@ -1,0 +1,45 @@
+/** The email verification page. It also requires the password if the address was signed up with different passwords. */
+
+import type { AccountsClient } from '../../../../client/client.ts';
+import { AccountsError } from '../../../../client/errors.ts';
+import { element, field, onSubmit, Refusal } from './form.ts';
+import { message } from './messages.ts';
+
+interface VerifyPageOptions {
+  /** Reads a parameter of the link. */
+  readonly ofLink: (name: string) => string;
+  readonly finish: (form: string) => void;
+}
+
+export function runVerifyPage(client: AccountsClient, { ofLink, finish }: VerifyPageOptions): void {
+  const owner = element('contested').querySelector('[name=owner]') as HTMLInputElement;
+  const link = () => ({ uid: ofLink('uid'), code: ofLink('code') });
+
+  onSubmit('verify', async () => {
+    try {
+      await client.verifyEmail(link());
+    } catch (error) {
+      if (!(error instanceof AccountsError)) throw error;
+      if (error.is('UNKNOWN_ACCOUNT')) throw new Refusal(message('signUpReplaced'));
+      if (error.extras['sessionRequired'] !== true) throw error;
+      owner.value = String(error.extras['email']);
+      element('verify').hidden = true;
+      element('contested').hidden = false;
+      element('contested').querySelector<HTMLInputElement>('[name=password]')?.focus();
+      return '';
+    }
+    finish('verify');
+    return message('verified');
+  });
+
+  onSubmit('contested', async (fields) => {
+    const { sessionToken } = await client.login({ email: owner.value, password: field(fields, 'password') });
+    try {
+      await client.verifyEmail({ ...link(), sessionToken });
+    } finally {
+      await client.destroySession(sessionToken).catch(() => undefined);
+    }
+    finish('contested');
+    return message('verified');
+  });
+}

@@ -1,0 +1,127 @@
+/** Serves the HTML pages and their static assets. */
+
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import * as z from 'zod';
+import { pathPrefixOf, rootAndPrefix } from '../../../platform/path-prefix.ts';
+import { readReleaseVersion, versionText } from '../../../platform/version.ts';
+import { pageHtml } from './html.ts';
+import { pageLanguage } from './texts.ts';
+
+const YEAR = 'public, max-age=31536000, immutable';
+
+/** Blocks cross-origin resources, inline code, framing and native form submission. */
+const POLICY =
+  "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self'; form-action 'none'; base-uri 'none'; frame-ancestors 'none'";
+
+/** Maps paths under `/pages` to page names, which the browser script also uses. */
+const PAGES = {
+  '/': 'account',
+  '/connect': 'account',
+  '/reset_password': 'forgot',
+  '/v1/verify_email': 'verify',
+  '/v1/complete_reset_password': 'reset',
+  '/v1/complete_unlock_account': 'unlock',
+} as const;
+export type PageName = (typeof PAGES)[keyof typeof PAGES];
+
+/**
+ * Paths that are hard-coded in Firefox. All serve the account page, whose script picks the flow from the query string.
+ */
+const ACCOUNT_PATHS = [
+  '/authorization',
+  '/oauth',
+  '/oauth/*',
+  '/signin',
+  '/signup',
+  '/settings',
+  '/settings/*',
+  '/connect_another_device',
+  '/pair',
+  '/pair/*',
+  '/post_verify/*',
+];
+
+interface Asset {
+  readonly name: string;
+  readonly content: string;
+}
+
+interface BuiltPages {
+  readonly script: Asset;
+  readonly style: Asset;
+}
+
+const manifest = z.object({ script: z.string(), style: z.string() });
+
+/** Reads the built script and stylesheet. Rejects if they are missing. */
+export async function readPages(folder: string): Promise<BuiltPages> {
+  const names = manifest.parse(JSON.parse(await readFile(join(folder, 'manifest.json'), 'utf8')));
+  const read = async (name: string) => ({ name, content: await readFile(join(folder, name), 'utf8') });
+  return { script: await read(names.script), style: await read(names.style) };
+}
+
+/** Registers the pages at the paths that browsers expect, and their assets under `/pages`. */
+export function registerPages(
+  app: FastifyInstance,
+  { pages, publicUrl, redirectDomain }: { pages: BuiltPages; publicUrl: string; redirectDomain: string },
+): void {
+  const prefix = pathPrefixOf(publicUrl);
+  const base = `${prefix}/pages`;
+  registerAssets(app, { base, pages });
+  const pageHandler = (page: PageName) => async (request: FastifyRequest, reply: FastifyReply) => {
+    const language = pageLanguage(request.headers['accept-language']);
+    const files = { script: pages.script.name, style: pages.style.name };
+    const html = pageHtml({ page, language, publicUrl, redirectDomain, base, ...files });
+    return reply
+      .type('text/html; charset=utf-8')
+      .headers({
+        'content-security-policy': POLICY,
+        'cross-origin-opener-policy': 'same-origin',
+        'referrer-policy': 'no-referrer',
+        'content-language': language,
+        'cache-control': 'no-store',
+        vary: 'origin, accept, accept-language',
+      })
+      .send(html);
+  };
+  const account = pageHandler('account');
+  // Firefox requests the public URL exactly as configured, without a trailing slash.
+  const roots = new Set(['/', `${prefix}/`, prefix || '/']);
+  for (const root of roots)
+    app.get(root, async (request, reply) =>
+      request.headers.accept?.includes('text/html') === true
+        ? account(request, reply)
+        : reply
+            .type('application/json; charset=utf-8')
+            .header('vary', 'origin, accept')
+            .send(versionText(readReleaseVersion())),
+    );
+  // Firefox resolves other pages relative to that URL, which replaces its last path segment.
+  const paths = rootAndPrefix(publicUrl).flatMap((root) => ACCOUNT_PATHS.map((path) => root + path));
+  for (const path of new Set(paths)) if (!roots.has(path)) app.get(path, account);
+  app.get(base, async (_request, reply) => reply.redirect(`${base}/`, 302));
+  for (const [path, page] of Object.entries(PAGES)) app.get(base + path, pageHandler(page));
+}
+
+function registerAssets(app: FastifyInstance, { base, pages }: { base: string; pages: BuiltPages }): void {
+  const assets = [
+    { ...pages.script, type: 'text/javascript; charset=utf-8' },
+    { ...pages.style, type: 'text/css; charset=utf-8' },
+    { name: 'avatar.svg', content: AVATAR, type: 'image/svg+xml' },
+  ];
+  for (const { name, content, type } of assets) {
+    const packed = gzipSync(content, { level: 9 });
+    app.get(`${base}/assets/${name}`, async (request, reply) => {
+      reply.type(type).headers({ 'cache-control': YEAR, vary: 'accept-encoding' });
+      return request.headers['accept-encoding']?.includes('gzip') === true
+        ? reply.header('content-encoding', 'gzip').send(packed)
+        : reply.send(content);
+    });
+  }
+}
+
+/** The default avatar. Custom avatars are not supported. */
+const AVATAR = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 96 96"><rect width="96" height="96" fill="#5b6ee1"/><circle cx="48" cy="37" r="17" fill="#fff"/><path d="M14 96a34 34 0 0 1 68 0z" fill="#fff"/></svg>`;

@@ -1,0 +1,166 @@
+/** Password authentication for routes: looks up the account, hashes the password and maps failures to API errors. */
+
+import { normalizeEmail } from '../../domain/accounts/email-address.ts';
+import { serviceError } from '../../domain/accounts/service-errors.ts';
+import { findAccountByAddress } from '../../storage/account-lookup.ts';
+import type { StretchedPassword } from '../../storage/commands/values.ts';
+import type { Requester } from '../../storage/ports.ts';
+import { type AccountRecord, FORCED_RESET_SALT } from '../../storage/records.ts';
+import type { WebheadService } from './service.ts';
+import { type PasswordToStretch, TooManyHashes } from './stretcher/client.ts';
+
+const SALT_BYTES = 32;
+/** About as long as a site's share of the queue takes to drain. */
+const TOO_MANY_HASHES_SECONDS = 10;
+
+interface PasswordCredentials {
+  readonly email: string;
+  readonly authPW: string;
+  /** The address as the user typed it, if the client sends it. Must belong to the same account. */
+  readonly typedEmail?: string | undefined;
+  readonly signal: AbortSignal;
+  readonly requester: Requester;
+}
+
+/** The salt and hashing scheme of a password. */
+type HashParameters = Pick<StretchedPassword, 'authSalt' | 'verifierVersion'>;
+
+type PasswordRefusal =
+  | { readonly outcome: 'wrong-password'; readonly spelling?: string | null | undefined }
+  | { readonly outcome: 'locked' | 'unknown-account' }
+  | { readonly outcome: 'too-many-guesses'; readonly retryAfterSeconds: number }
+  | ({ readonly outcome: 'password-moved' } & HashParameters);
+
+type Attempt<Result extends { outcome: string }> = (
+  evidence: {
+    uid: string;
+    /** The normalized address, which is the account's primary key. */
+    email: string;
+    typedEmail: string;
+    password: StretchedPassword;
+  },
+  account: AccountRecord,
+) => Promise<Result | PasswordRefusal>;
+
+/**
+ * Errors that `withPassword` can throw on any route. Routes that limit guesses or accept a second address declare those
+ * errors separately.
+ */
+export const PASSWORD_ERRORS = [
+  'UNKNOWN_ACCOUNT',
+  'INCORRECT_PASSWORD',
+  'INCORRECT_EMAIL_CASE',
+  'ACCOUNT_LOCKED',
+  'ACCOUNT_MUST_BE_RESET',
+] as const;
+
+/**
+ * Hashes the client's password and runs a dbwriter command that verifies it.
+ * @throws ServiceError with errno 102, 142, 121, 126, 120 or 103, in the order that clients expect, or 114 after too
+ * many guesses
+ */
+export async function withPassword<Result extends { outcome: string }>(
+  service: WebheadService,
+  claim: PasswordCredentials,
+  attempt: Attempt<Result>,
+): Promise<{ ended: Exclude<Result, PasswordRefusal>; account: AccountRecord }> {
+  const { authPW, signal, requester } = claim;
+  const account = await findAccount(service, claim);
+  const { uid, normalizedEmail: email } = account;
+  let { authSalt, verifierVersion }: HashParameters = account;
+  // The salt can change during hashing, so retry once. Take the new salt from the rejection, because a stale replica
+  // would return the old one.
+  for (const last of [false, true]) {
+    refuseForcedReset(authSalt, account);
+    const password = await stretch(service, { authPW, authSalt, verifierVersion, signal, requester });
+    const ended = await attempt({ uid, email, typedEmail: claim.email, password }, account);
+    if (!isRefusal(ended)) return { ended: ended as Exclude<Result, PasswordRefusal>, account };
+    if (ended.outcome !== 'password-moved' || last) throw refusalError(ended, { claim, account });
+    ({ authSalt, verifierVersion } = ended);
+  }
+  throw new RangeError('unreachable: the last attempt returns or throws');
+}
+
+async function findAccount(
+  { reader }: WebheadService,
+  { email, typedEmail = email, requester }: PasswordCredentials,
+): Promise<AccountRecord> {
+  const isSame = normalizeEmail(typedEmail) === normalizeEmail(email);
+  // A client that follows a spelling hint still means the account of the address that the user typed.
+  const account = await findAccountByAddress(reader, isSame ? typedEmail : email, requester);
+  if (account === undefined) throw serviceError('UNKNOWN_ACCOUNT', { extras: { email } });
+  if (!isSame) throw serviceError('LOGIN_WITH_OTHER_EMAIL');
+  if (account.lockedAt !== null) throw serviceError('ACCOUNT_LOCKED');
+  return account;
+}
+
+function refuseForcedReset(authSalt: string, { email }: AccountRecord): void {
+  if (authSalt === FORCED_RESET_SALT) throw serviceError('ACCOUNT_MUST_BE_RESET', { extras: { email } });
+}
+
+const REFUSALS: ReadonlySet<string> = new Set<PasswordRefusal['outcome']>([
+  'wrong-password',
+  'locked',
+  'password-moved',
+  'unknown-account',
+  'too-many-guesses',
+]);
+
+function isRefusal(ended: { outcome: string }): ended is PasswordRefusal {
+  return REFUSALS.has(ended.outcome);
+}
+
+function refusalError(
+  refusal: PasswordRefusal,
+  { claim, account }: { claim: PasswordCredentials; account: AccountRecord },
+) {
+  switch (refusal.outcome) {
+    case 'unknown-account':
+      return serviceError('UNKNOWN_ACCOUNT', { extras: { email: claim.email } });
+    case 'locked':
+      return serviceError('ACCOUNT_LOCKED');
+    case 'too-many-guesses':
+      return serviceError('TOO_MANY_REQUESTS', { extras: { retryAfter: refusal.retryAfterSeconds } });
+    case 'wrong-password':
+    case 'password-moved': {
+      // The client salts with the email address, so a different spelling gives a different authPW. An older dbwriter
+      // sends no hint, so fall back to the stored spelling.
+      const storedSpelling = account.email === claim.email ? null : account.email;
+      const { spelling = storedSpelling } = refusal.outcome === 'wrong-password' ? refusal : {};
+      return spelling === null
+        ? serviceError('INCORRECT_PASSWORD', { extras: { email: account.email } })
+        : serviceError('INCORRECT_EMAIL_CASE', { extras: { email: spelling } });
+    }
+  }
+}
+
+interface NewPassword extends Pick<PasswordCredentials, 'authPW' | 'signal' | 'requester'> {
+  /**
+   * The unverified account that a sign-up replaces. Its salt is reused, so that the dbwriter can tell whether the password is the same. That is
+   * safe because the keys of an unverified account are never released.
+   */
+  readonly replaced?: AccountRecord | undefined;
+}
+
+/** Hashes a new password with a new salt. @throws ServiceError with errno 114 */
+export function stretchNewPassword(
+  service: WebheadService,
+  { replaced, ...password }: NewPassword,
+): Promise<StretchedPassword> {
+  const { verifierVersion, random } = service;
+  const isReusable = replaced !== undefined && replaced.authSalt !== FORCED_RESET_SALT;
+  const authSalt = isReusable ? replaced.authSalt : random(SALT_BYTES).toString('hex');
+  return stretch(service, { ...password, authSalt, verifierVersion });
+}
+
+async function stretch(
+  { stretcher, limiter }: WebheadService,
+  { requester, ...password }: PasswordToStretch & { readonly requester: Requester },
+): Promise<StretchedPassword> {
+  try {
+    return await stretcher.stretch({ ...password, site: limiter.siteOf(requester.clientAddress) });
+  } catch (cause) {
+    if (!(cause instanceof TooManyHashes)) throw cause;
+    throw serviceError('TOO_MANY_REQUESTS', { cause, extras: { retryAfter: TOO_MANY_HASHES_SECONDS } });
+  }
+}

@@ -1,0 +1,41 @@
+/**
+ * The webhead's cluster primary. It owns the port and supervises the workers and the password hashing process, but
+ * serves no requests.
+ */
+
+import type { RunningService, ServiceContext } from '../../platform/lifecycle.ts';
+import { logListening } from '../../platform/lifecycle.ts';
+import { startProcessCluster } from '../../platform/process-cluster.ts';
+import { readWebheadConfig } from './config.ts';
+import { startStretcher } from './stretcher/process.ts';
+
+export async function startPrimary(
+  { log, environment }: ServiceContext,
+  { stretcherProgram, socketVariable }: { stretcherProgram: string; socketVariable: string },
+): Promise<RunningService> {
+  const config = readWebheadConfig(environment);
+  const stretcher = await startStretcher({
+    program: stretcherProgram,
+    threads: config.WEBHEAD_STRETCHER_THREADS,
+    waitingMax: config.WEBHEAD_STRETCHER_WAITING_MAX,
+    waitMsMax: config.WEBHEAD_STRETCHER_WAIT_MS_MAX,
+    log,
+  });
+  const workers = startProcessCluster({
+    log,
+    processes: config.WEBHEAD_PROCESSES,
+    environment: { [socketVariable]: stretcher.socketPath },
+    onListening: (port) => {
+      logListening({ http: port });
+      log.info({ port }, 'listening');
+    },
+  });
+  // SIGHUP triggers a rolling restart, which loads a new certificate or secret without dropping requests.
+  process.on('SIGHUP', () => void workers.rollWorkers());
+  return {
+    stop: async () => {
+      await workers.stop();
+      await stretcher.stop();
+    },
+  };
+}

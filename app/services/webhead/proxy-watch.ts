@@ -1,0 +1,58 @@
+/** Logs a warning when X-Forwarded-For suggests that the configured number of proxies is wrong. */
+
+import { isIP } from 'node:net';
+import type { FastifyInstance } from 'fastify';
+import { isPrivateAddress } from '../../platform/addresses.ts';
+import { createLogThrottle, type Log } from '../../platform/log.ts';
+import { forwardedAddresses } from './request-context.ts';
+
+/** A client can forge the header, so warn only after this many consecutive mismatches. */
+const REQUESTS_IN_A_ROW = 10;
+const LOG_EVERY_MS = 3_600_000;
+
+interface ProxyWatchOptions {
+  /** The configured number of trusted proxies. */
+  readonly proxies: number;
+  readonly log: Log;
+  /** ms since the epoch */
+  readonly now: () => number;
+}
+
+/** Checks every request except health checks, which bypass the proxies. */
+export function watchProxies(app: FastifyInstance, options: ProxyWatchOptions): void {
+  const check = createProxyWatch(options);
+  app.addHook('onRequest', (request, _reply, done) => {
+    if (!request.url.includes('/__')) check(request.headers['x-forwarded-for']);
+    done();
+  });
+}
+
+/** @returns a function to call with each request's X-Forwarded-For header */
+export function createProxyWatch({ proxies, log, now }: ProxyWatchOptions): (forwardedFor: unknown) => void {
+  let inARow = 0;
+  let before = proxies;
+  const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now });
+  return (forwardedFor) => {
+    const seen = proxiesSeen(forwardedAddresses(forwardedFor), proxies);
+    inARow = seen === before ? inARow + 1 : 1;
+    before = seen;
+    if (seen === proxies || inARow < REQUESTS_IN_A_ROW || !mayLog()) return;
+    log.warn({ proxies, proxiesSeen: seen }, seen > proxies ? TOO_MANY : TOO_FEW);
+  };
+}
+
+const TOO_MANY =
+  'requests appear to pass through more proxies than configured (--proxies): all clients behind a proxy will share one rate limit and be blocked together';
+const TOO_FEW =
+  'requests lack X-Forwarded-For or some of its entries: there are fewer proxies than configured (--proxies), or a proxy does not append the client address';
+
+/**
+ * Infers the number of proxies from the header. Leading private addresses are ignored, because proxies in the client's
+ * network add them.
+ */
+function proxiesSeen(addresses: readonly string[], proxies: number): number {
+  if (addresses.length <= proxies) return addresses.length;
+  const furtherOut = addresses.slice(0, addresses.length - proxies);
+  const claimed = furtherOut.findIndex((address) => isIP(address) !== 0 && !isPrivateAddress(address));
+  return claimed === -1 ? proxies : addresses.length - claimed;
+}

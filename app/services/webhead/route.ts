@@ -1,0 +1,297 @@
+/**
+ * Declarative route definitions. Validation, handler types and the OpenAPI document all derive from a route's schemas.
+ */
+
+import { createHash } from 'node:crypto';
+import type { IncomingHttpHeaders } from 'node:http';
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import * as z from 'zod';
+import { isServiceError, type ServiceErrorCode, serviceError } from '../../domain/accounts/service-errors.ts';
+import type { TokenKind } from '../../domain/accounts/tokens.ts';
+import type { Log } from '../../platform/log.ts';
+import type { HawkProof, RequestContext } from '../../storage/commands/values.ts';
+import type { LiveToken } from '../../storage/live-tokens.ts';
+import type { OneTimeTokenRecord, SessionRecord } from '../../storage/records.ts';
+import { type AccessTokens, type GrantedAccess, hasAccessToken } from './access-tokens.ts';
+import { requestContext } from './request-context.ts';
+import type { Authenticated, TokenAuthentication } from './token-authentication.ts';
+
+/** `sessionOrRefreshToken`: a session, or the refresh token of a browser that has no session. */
+export type RouteAuthentication =
+  | 'none'
+  | 'optionalSessionToken'
+  | 'sessionOrRefreshToken'
+  | 'sessionOrAccessToken'
+  | 'accessToken'
+  | TokenKind;
+
+interface ByAuthentication {
+  readonly none: undefined;
+  readonly sessionToken: LiveToken<SessionRecord>;
+  readonly optionalSessionToken: LiveToken<SessionRecord> | undefined;
+  readonly sessionOrRefreshToken: LiveToken<SessionRecord>;
+  readonly sessionOrAccessToken: LiveToken<SessionRecord> | GrantedAccess;
+  readonly accessToken: GrantedAccess;
+  readonly keyFetchToken: LiveToken<OneTimeTokenRecord>;
+  readonly passwordChangeToken: LiveToken<OneTimeTokenRecord>;
+  readonly passwordForgotToken: LiveToken<OneTimeTokenRecord>;
+  readonly accountResetToken: LiveToken<OneTimeTokenRecord>;
+}
+
+interface RouteRequest<Body, Query, Authentication extends RouteAuthentication> {
+  readonly body: Body;
+  readonly query: Query;
+  /** The request's authenticated token and its account. */
+  readonly live: ByAuthentication[Authentication];
+  /** The client's credential, forwarded so that dbwriters can verify it without trusting the webhead. */
+  readonly proof: HawkProof;
+  readonly context: RequestContext;
+  readonly headers: IncomingHttpHeaders;
+  /** Sets a header of the response. */
+  setHeader(name: string, value: string): void;
+  /**
+   * Verifies the Hawk payload hash, for routes that need it only in some cases. @throws ServiceError if a signed
+   * request's hash is missing or wrong
+   */
+  checkPayload(): void;
+  /** Returns a signal that aborts if the client disconnects early, so that expensive work can be skipped. */
+  disconnectSignal(): AbortSignal;
+}
+
+interface RouteDefinition<
+  Body extends z.ZodType,
+  Query extends z.ZodType,
+  Authentication extends RouteAuthentication,
+  ResponseSchema extends z.ZodType,
+> {
+  readonly method: 'GET' | 'POST';
+  /** Relative to the public URL. */
+  readonly path: string;
+  readonly summary: string;
+  readonly authentication: Authentication;
+  /** Requires a valid payload hash on Hawk-signed requests. */
+  readonly signedPayload?: boolean;
+  /** With `optionalSessionToken`, treats an invalid token as absent. */
+  readonly ignoresInvalidToken?: boolean;
+  /** Also accepts form-encoded bodies, as OAuth requires. */
+  readonly takesForms?: boolean;
+  /** Overrides the default body size limit. */
+  readonly bodyBytesMax?: number;
+  /** Sets an ETag and returns 304 if it matches If-None-Match. */
+  readonly hasEntityTag?: boolean;
+  readonly body?: Body;
+  readonly query?: Query;
+  readonly answer: ResponseSchema;
+  /** Route-specific errors, in addition to the generic ones. */
+  readonly errors: readonly ServiceErrorCode[];
+  handle(request: RouteRequest<z.infer<Body>, z.infer<Query>, Authentication>): Promise<z.input<ResponseSchema>>;
+}
+
+/** A route with its type parameters erased. */
+export interface Route {
+  readonly method: 'GET' | 'POST';
+  readonly path: string;
+  readonly summary: string;
+  readonly authentication: RouteAuthentication;
+  readonly signedPayload: boolean;
+  readonly takesForms: boolean;
+  readonly body: z.ZodType | undefined;
+  readonly query: z.ZodType | undefined;
+  readonly answer: z.ZodType;
+  readonly errors: readonly ServiceErrorCode[];
+  register(app: FastifyInstance, deps: RouteDeps): void;
+}
+
+interface RouteDeps {
+  readonly tokens: TokenAuthentication;
+  readonly accessTokens: AccessTokens;
+  /** The path of the public URL, without a trailing slash. */
+  readonly pathPrefix: string;
+  readonly clientAddressDepth: number;
+  readonly log: Log;
+}
+
+/** A placeholder for unauthenticated requests, which dbwriters always reject. */
+const NO_PROOF: HawkProof = { authorization: '', method: 'GET', path: '' };
+
+declare module 'fastify' {
+  interface FastifyRequest {
+    /** The authenticated token. */
+    live?: unknown;
+    /** The credential to forward to dbwriters. */
+    proof?: HawkProof;
+    /** The client context, cached during authentication. */
+    client?: RequestContext;
+  }
+}
+
+/** Defines a route whose handler receives validated input. */
+export function defineRoute<
+  ResponseSchema extends z.ZodType,
+  Authentication extends RouteAuthentication,
+  Body extends z.ZodType = z.ZodUndefined,
+  Query extends z.ZodType = z.ZodUndefined,
+>(definition: RouteDefinition<Body, Query, Authentication, ResponseSchema>): Route {
+  const { method, path, signedPayload = false, takesForms = false, body, query } = definition;
+  return {
+    ...definition,
+    signedPayload,
+    takesForms,
+    body,
+    query,
+    register: (app, deps) => {
+      const authenticate = authenticator(definition, deps);
+      app.route({
+        method,
+        url: deps.pathPrefix + path,
+        config: { ignoresBody: body === undefined, takesForms },
+        ...(definition.bodyBytesMax === undefined ? {} : { bodyLimit: definition.bodyBytesMax }),
+        ...(authenticate === undefined ? {} : { onRequest: authenticate }),
+        ...(method === 'POST' ? { onResponse: writeLogger(deps.log) } : {}),
+        handler: async (request, reply) => {
+          if (signedPayload) checkPayload(request, deps.tokens);
+          const answer = await definition.handle({
+            body: parseInput(body, request.body ?? {}, 'payload'),
+            query: parseInput(query, request.query, 'query'),
+            live: request.live as ByAuthentication[Authentication],
+            proof: request.proof ?? NO_PROOF,
+            context: request.client ?? requestContext(request, deps.clientAddressDepth),
+            headers: request.headers,
+            setHeader: (name, value) => void reply.header(name, value),
+            checkPayload: () => checkPayload(request, deps.tokens),
+            disconnectSignal: () => disconnectSignal(reply),
+          });
+          return definition.hasEntityTag === true ? withEtag(answer, { request, reply }) : answer;
+        },
+      });
+    },
+  };
+}
+
+/** @see RFC 9110, 13.1.2 */
+function withEtag(answer: unknown, { request, reply }: { request: FastifyRequest; reply: FastifyReply }) {
+  const tag = `"${createHash('sha256').update(JSON.stringify(answer)).digest('base64url')}"`;
+  reply.header('etag', tag);
+  const known = request.headers['if-none-match']?.split(',').map((one) => one.trim().replace(/^W\//, ''));
+  return known?.includes(tag) === true ? reply.code(304).send() : answer;
+}
+
+/**
+ * Logs each POST. GETs are mostly polling and appear in the load balancer's log. Logs the route rather than the URL,
+ * which may contain a secret code.
+ */
+function writeLogger(log: Log) {
+  return (request: FastifyRequest, reply: FastifyReply, done: () => void) => {
+    const { statusCode, elapsedTime } = reply;
+    const { errno } = request;
+    log.info({ route: request.routeOptions.url, statusCode, errno, ms: Math.round(elapsedTime) }, 'request');
+    done();
+  };
+}
+
+function authenticator(
+  {
+    authentication,
+    ignoresInvalidToken = false,
+  }: { authentication: RouteAuthentication; ignoresInvalidToken?: boolean },
+  { tokens, accessTokens, clientAddressDepth }: RouteDeps,
+) {
+  if (authentication === 'none') return undefined;
+  return async (request: FastifyRequest) => {
+    const { headers, method, url } = request;
+    const { authorization } = headers;
+    request.client = requestContext(request, clientAddressDepth);
+    const authRequest = { authorization, method, url, clientAddress: request.client.clientAddress };
+    const attach = ({ live, proof }: Authenticated<unknown>) => {
+      request.live = live;
+      request.proof = proof;
+    };
+    switch (authentication) {
+      case 'optionalSessionToken':
+        if (authorization !== undefined)
+          await tokens.session(authRequest).then(attach, (error: unknown) => {
+            if (!(ignoresInvalidToken && isServiceError(error))) throw error;
+          });
+        return;
+      case 'sessionToken':
+        attach(await tokens.session(authRequest));
+        return;
+      case 'sessionOrRefreshToken':
+        attach(await tokens.sessionOrRefreshToken(authRequest));
+        return;
+      case 'sessionOrAccessToken':
+        if (hasAccessToken(authorization)) request.live = await accessTokens.ofRequest(authRequest);
+        else attach(await tokens.session(authRequest));
+        return;
+      case 'accessToken':
+        request.live = await accessTokens.ofRequest(authRequest);
+        return;
+      default:
+        attach(await tokens.oneTimeToken(authentication, authRequest));
+    }
+  };
+}
+
+function disconnectSignal({ raw }: FastifyReply): AbortSignal {
+  const controller = new AbortController();
+  raw.once('close', () => {
+    if (!raw.writableFinished) controller.abort();
+  });
+  return controller.signal;
+}
+
+const EMPTY = Buffer.alloc(0);
+
+function checkPayload(request: FastifyRequest, tokens: TokenAuthentication): void {
+  const { authorization, 'content-type': contentType = '' } = request.headers;
+  tokens.payload({ authorization }, { contentType, body: request.rawBody ?? EMPTY });
+}
+
+/** @throws ServiceError with errno 108 for the first missing field, otherwise 107 for an invalid one. */
+function parseInput<Schema extends z.ZodType>(
+  schema: Schema | undefined,
+  value: unknown,
+  source: 'payload' | 'query',
+): z.infer<Schema> {
+  if (schema === undefined) return undefined as z.infer<Schema>;
+  const parsed = schema.safeParse(value);
+  if (parsed.success) return parsed.data;
+  throw inputError(parsed.error.issues, value, source);
+}
+
+function inputError(issues: readonly z.core.$ZodIssue[], value: unknown, source: 'payload' | 'query') {
+  const paths = issues.map(({ path }) => path);
+  const missing = issues.find(
+    (issue) => issue.path.length > 0 && issue.code !== 'unrecognized_keys' && valueAt(value, issue.path) === undefined,
+  );
+  if (missing !== undefined) return missingParameter(missing.path.join('.'));
+  const [unknown] = issues.flatMap((issue) =>
+    issue.code === 'unrecognized_keys' ? issue.keys.map((key) => [...issue.path, `.${key}`].join('')) : [],
+  );
+  const keys = [unknown ?? (paths[0]?.join('.') || 'value')];
+  return serviceError('INVALID_PARAMETER', { extras: { validation: { source, keys } } });
+}
+
+function valueAt(value: unknown, path: readonly PropertyKey[]): unknown {
+  return path.reduce<unknown>(
+    (inner, key) =>
+      typeof inner === 'object' && inner !== null && Object.hasOwn(inner, key) ? Reflect.get(inner, key) : undefined,
+    value,
+  );
+}
+
+/** Creates the error for a missing field. */
+export function missingParameter(param: string) {
+  return serviceError('MISSING_PARAMETER', {
+    message: `Missing parameter in request body: ${param}`,
+    extras: { param },
+  });
+}
+
+/** Creates the error for an invalid field. */
+export function invalidParameter(key: string) {
+  return serviceError('INVALID_PARAMETER', { extras: { validation: { source: 'payload', keys: [key] } } });
+}
+
+/** The schema of an empty response. */
+export const emptyResponse = z.object({});

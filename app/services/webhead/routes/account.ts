@@ -1,0 +1,312 @@
+/** Routes that create, find and delete accounts. */
+
+import * as z from 'zod';
+import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
+import { storedTokenId } from '../../../domain/accounts/sealing.ts';
+import { serviceError } from '../../../domain/accounts/service-errors.ts';
+import { deriveToken } from '../../../domain/accounts/tokens.ts';
+import { isGranted } from '../../../domain/oauth/scopes.ts';
+import { accountBeforeSignUp, findAccountByAddress } from '../../../storage/account-lookup.ts';
+import type { DeviceDescription } from '../../../storage/commands/values.ts';
+import type { AccountKey } from '../../../storage/ports.ts';
+import { devicesToNotify, notifyDevices } from '../device-notices.ts';
+import { PASSWORD_ERRORS, stretchNewPassword, withPassword } from '../passwords.ts';
+import { defineRoute, emptyResponse, invalidParameter, missingParameter, type Route } from '../route.ts';
+import type { WebheadService } from '../service.ts';
+import {
+  arePushKeysPaired,
+  deviceFields,
+  emailAddress,
+  hex,
+  KEY_STRETCHING_V2_FIELDS,
+  keysQuery,
+  mailFields,
+  reason,
+  service as serviceName,
+  unsupported,
+} from '../values.ts';
+
+const sessionFields = {
+  uid: z.string(),
+  sessionToken: z.string(),
+  authAt: z.int(),
+  keyFetchToken: z.string().optional(),
+};
+/** Fields that newer clients read. */
+const verificationFields = {
+  verificationMethod: z.literal('email').optional(),
+  verificationReason: z.literal('signup').optional(),
+};
+/** The device as the client described it, with its new id. */
+const deviceResponse = z.looseObject({ id: z.string(), createdAt: z.int().describe('ms') }).optional();
+const unverified = { verificationMethod: 'email', verificationReason: 'signup' } as const;
+
+/** The schema of the device sent with a sign-up or login. */
+function deviceInputSchema({ development }: WebheadService) {
+  const { capabilities, ...fields } = deviceFields(development);
+  return z.object({
+    id: hex(32).optional(),
+    ...z.object(fields).partial().shape,
+    capabilities: capabilities.optional(),
+  });
+}
+
+type DeviceInput = z.infer<ReturnType<typeof deviceInputSchema>>;
+
+/** Converts a device from the API format to the dbwriter's. */
+export function describeDevice({
+  capabilities: _ignored,
+  availableCommands,
+  ...device
+}: DeviceInput): DeviceDescription {
+  return {
+    ...device,
+    ...(availableCommands === undefined ? {} : { availableCommands: JSON.stringify(availableCommands) }),
+  };
+}
+
+export function accountRoutes(service: WebheadService): readonly Route[] {
+  return [
+    createAccount(service),
+    login(service),
+    statusByUid(service),
+    statusByEmail(service),
+    profile(),
+    destroyAccount(service),
+  ];
+}
+
+function createAccount(service: WebheadService): Route {
+  const { writer, limiter, development, now } = service;
+  return defineRoute({
+    method: 'POST',
+    path: '/v1/account/create',
+    summary:
+      'Creates an account and its first session, and emails a verification code. `preVerifyToken` is always rejected, because no issuer is trusted.',
+    authentication: 'none',
+    query: z.object({
+      keys: keysQuery,
+      service: serviceName.optional(),
+      ...(development
+        ? {
+            _createdAt: z
+              .string()
+              .regex(/^\d{1,15}$/)
+              .transform(Number)
+              .optional(),
+          }
+        : {}),
+    }) as z.ZodType<{ keys: boolean; service?: string | undefined; _createdAt?: number | undefined }>,
+    body: z.object({
+      email: emailAddress,
+      authPW: hex(64),
+      // Skipping email verification is allowed only in development.
+      preVerified: development ? z.boolean().optional() : z.never().optional(),
+      preVerifyToken: z.string().max(2048).optional(),
+      ...mailFields(service.redirectDomain),
+      device: deviceInputSchema(service).required({ name: true, type: true }).optional(),
+      ...unsupported(...KEY_STRETCHING_V2_FIELDS, 'wrapKb'),
+    }),
+    answer: z.object({ ...sessionFields, ...verificationFields, device: deviceResponse }),
+    errors: ['ACCOUNT_EXISTS', 'INVALID_VERIFICATION_CODE', 'TOO_MANY_REQUESTS'],
+    handle: async ({ body, query, context, disconnectSignal }) => {
+      const signal = disconnectSignal();
+      const { email, authPW, device, preVerified = false, redirectTo: redirect, resume: resumed } = body;
+      const backDated = backDatedSession(query._createdAt, now());
+      const deviceInput = deviceCommandInput(device);
+      await limiter.check({ action: 'accountCreate', clientAddress: context.clientAddress, email });
+      const holder = await accountBeforeSignUp(service.reader, email, context);
+      if (holder?.verified === true) throw serviceError('ACCOUNT_EXISTS', { extras: { email } });
+      if (body.preVerifyToken !== undefined) throw serviceError('INVALID_VERIFICATION_CODE');
+      const created = await writer.createAccount({
+        email,
+        password: await stretchNewPassword(service, { authPW, signal, requester: context, replaced: holder }),
+        preVerified,
+        wantsKeys: query.keys,
+        mail: { service: body.service ?? query.service, redirectTo: redirect, resume: resumed },
+        request: context,
+        ...backDated,
+        ...deviceInput,
+      });
+      if (created.outcome === 'email-taken') throw serviceError('ACCOUNT_EXISTS', { extras: { email } });
+      const { uid, verified, session } = created;
+      const account = { uid, normalizedEmail: holder?.normalizedEmail ?? normalizeEmail(email) };
+      return {
+        uid,
+        ...session,
+        ...(verified ? {} : unverified),
+        ...(await storedDevice(service, { account, device, ...session })),
+      };
+    },
+  });
+}
+
+/** Backdates a new session, for tests. */
+function backDatedSession(sessionCreatedAt: number | undefined, now: number): { sessionCreatedAt?: number } {
+  if (sessionCreatedAt === undefined) return {};
+  if (sessionCreatedAt >= now) throw invalidParameter('_createdAt');
+  return { sessionCreatedAt };
+}
+
+function deviceCommandInput(device: DeviceInput | undefined): { device?: DeviceDescription } {
+  if (device === undefined) return {};
+  if (!arePushKeysPaired(device)) throw missingParameter('pushAuthKey');
+  return { device: describeDevice(device) };
+}
+
+/**
+ * Reads a new session's device for the response, because the login command does not return it. Omits the device if it
+ * was not stored or cannot be read. The session is valid either way.
+ */
+async function storedDevice(
+  { reader, log }: WebheadService,
+  { account, device, sessionToken }: { account: AccountKey; device: DeviceInput | undefined; sessionToken: string },
+): Promise<{ device?: DeviceInput & { id: string; createdAt: number } }> {
+  if (device === undefined) return {};
+  const storedId = storedSessionId({ sessionToken });
+  const devices = await reader.devicesOf(account).catch((error: unknown) => {
+    log.warn({ err: error, uid: account.uid }, 'failed to read the device of a new session');
+    return [];
+  });
+  const stored = devices.find((one) => one.device.sessionStoredId === storedId)?.device;
+  return stored === undefined ? {} : { device: { ...device, id: stored.id, createdAt: stored.createdAt } };
+}
+
+function storedSessionId({ sessionToken }: { readonly sessionToken: string }): string {
+  return storedTokenId(deriveToken('sessionToken', Buffer.from(sessionToken, 'hex')).tokenId.toString('hex'));
+}
+
+function login(service: WebheadService): Route {
+  const { writer, limiter } = service;
+  return defineRoute({
+    method: 'POST',
+    path: '/v1/account/login',
+    summary: 'Signs in and creates a session.',
+    authentication: 'none',
+    query: z.object({ keys: keysQuery, service: serviceName.optional() }),
+    body: z.object({
+      email: emailAddress,
+      authPW: hex(64),
+      originalLoginEmail: emailAddress.optional(),
+      service: serviceName.optional(),
+      reason: reason.optional(),
+      device: deviceInputSchema(service).optional(),
+    }),
+    answer: z.object({ ...sessionFields, ...verificationFields, verified: z.boolean(), device: deviceResponse }),
+    errors: [...PASSWORD_ERRORS, 'LOGIN_WITH_OTHER_EMAIL', 'TOO_MANY_REQUESTS'],
+    handle: async ({ body, query, context, disconnectSignal }) => {
+      const signal = disconnectSignal();
+      const { email, authPW, originalLoginEmail: typedEmail, device } = body;
+      const deviceInput = deviceCommandInput(device);
+      await limiter.check({ action: 'accountLogin', clientAddress: context.clientAddress, email });
+      const { ended, account } = await withPassword(
+        service,
+        { email, authPW, typedEmail, signal, requester: context },
+        (credentials) =>
+          writer.login({
+            ...credentials,
+            wantsKeys: query.keys,
+            request: context,
+            service: body.service ?? query.service,
+            reason: body.reason,
+            ...deviceInput,
+          }),
+      );
+      const { verified, session } = ended;
+      const stored = await storedDevice(service, { account, device, ...session });
+      if (stored.device !== undefined && device?.id === undefined) {
+        const by = storedSessionId(session);
+        const data = { deviceName: stored.device.name ?? '' };
+        notifyDevices(service, devicesToNotify(service, account), { event: 'device_connected', data, by });
+      }
+      return {
+        uid: account.uid,
+        ...session,
+        verified,
+        ...(verified ? {} : unverified),
+        ...stored,
+      };
+    },
+  });
+}
+
+function statusByUid({ reader }: WebheadService): Route {
+  return defineRoute({
+    method: 'GET',
+    path: '/v1/account/status',
+    summary: 'Checks whether an account exists, by session or by uid.',
+    authentication: 'optionalSessionToken',
+    query: z.object({ uid: hex(32).optional() }),
+    answer: z.object({ exists: z.boolean(), locale: z.string().nullable().optional() }),
+    errors: [],
+    handle: async ({ live, query, context }) => {
+      if (live !== undefined) return { exists: true, locale: live.account.locale };
+      if (query.uid === undefined) throw missingParameter('uid');
+      return { exists: (await reader.accountByUid(query.uid, context)) !== undefined };
+    },
+  });
+}
+
+function statusByEmail({ reader, limiter }: WebheadService): Route {
+  return defineRoute({
+    method: 'POST',
+    path: '/v1/account/status',
+    summary: 'Checks whether an email address has an account.',
+    authentication: 'none',
+    body: z.object({ email: emailAddress }),
+    answer: z.object({ exists: z.boolean() }),
+    errors: ['TOO_MANY_REQUESTS'],
+    handle: async ({ body, context }) => {
+      await limiter.check({ action: 'accountStatusCheck', clientAddress: context.clientAddress, email: body.email });
+      return { exists: (await findAccountByAddress(reader, body.email, context)) !== undefined };
+    },
+  });
+}
+
+function profile(): Route {
+  return defineRoute({
+    method: 'GET',
+    path: '/v1/account/profile',
+    summary:
+      "Returns the account's email address and locale. An access token sees only the fields that its scopes allow.",
+    authentication: 'sessionOrAccessToken',
+    answer: z.object({ email: z.string().optional(), locale: z.string().optional() }),
+    errors: [],
+    handle: async ({ live }) => {
+      const { email, locale } = live.account;
+      const mayShow = (field: string) => !('scopes' in live) || isGranted(`profile:${field}`, live.scopes);
+      return {
+        ...(mayShow('email') ? { email } : {}),
+        ...(locale !== null && mayShow('locale') ? { locale } : {}),
+      };
+    },
+  });
+}
+
+function destroyAccount(service: WebheadService): Route {
+  return defineRoute({
+    method: 'POST',
+    path: '/v1/account/destroy',
+    summary: 'Deletes an account and all its data.',
+    authentication: 'optionalSessionToken',
+    body: z.object({ email: emailAddress, authPW: hex(64) }),
+    answer: emptyResponse,
+    errors: [...PASSWORD_ERRORS, 'TOO_MANY_REQUESTS', 'UNVERIFIED_ACCOUNT'],
+    handle: async ({ live, body: { email, authPW }, context, disconnectSignal }) => {
+      const signal = disconnectSignal();
+      await service.limiter.check({ action: 'accountDestroy', clientAddress: context.clientAddress, email });
+      await withPassword(service, { email, authPW, signal, requester: context }, async (credentials, account) => {
+        const devices = devicesToNotify(service, account);
+        const ended = await service.writer.destroyAccount({ ...credentials, request: context });
+        if (ended.outcome === 'contested')
+          throw serviceError('UNVERIFIED_ACCOUNT', {
+            message: 'This address was signed up more than once: verify it before you delete the account',
+          });
+        const notice = { event: 'account_destroyed', data: { uid: account.uid }, by: live?.token.storedId } as const;
+        if (ended.outcome === 'destroyed') notifyDevices(service, devices, notice);
+        return ended;
+      });
+      return {};
+    },
+  });
+}

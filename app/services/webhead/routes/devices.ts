@@ -1,0 +1,184 @@
+/** Routes that register, list and remove an account's devices. */
+
+import * as z from 'zod';
+import { serviceError } from '../../../domain/accounts/service-errors.ts';
+import { parseUserAgent } from '../../../domain/accounts/user-agent.ts';
+import type { LiveToken } from '../../../storage/live-tokens.ts';
+import type { DeviceRecord, SessionRecord } from '../../../storage/records.ts';
+import { devicesToNotify, liveDevices, notifyDevices } from '../device-notices.ts';
+import { defineRoute, emptyResponse, missingParameter, type Route } from '../route.ts';
+import type { WebheadService } from '../service.ts';
+import { withSignOutNotices } from '../sign-out-notices.ts';
+import { arePushKeysPaired, deviceFields, hex } from '../values.ts';
+import { describeDevice } from './account.ts';
+import { notifyRoute } from './devices-notify.ts';
+
+export function deviceRoutes(service: WebheadService): readonly Route[] {
+  return [putDevice(service), listDevices(service), destroyDevice(service), notifyRoute(service)];
+}
+
+function putDevice(service: WebheadService): Route {
+  const { writer, clients, development } = service;
+  return defineRoute({
+    method: 'POST',
+    path: '/v1/account/device',
+    summary: 'Registers a device for this session, or updates a device and moves it to this session.',
+    authentication: 'sessionOrRefreshToken',
+    body: z.object({ id: hex(32).optional(), ...deviceSchema(development) }),
+    answer: z.looseObject({ id: z.string(), createdAt: z.int().optional() }),
+    errors: ['UNKNOWN_DEVICE', 'SESSION_HAS_DEVICE', 'REQUEST_BLOCKED'],
+    handle: async ({ live, body, proof, context }) => {
+      // A phone that has signed in again assumes that its device still exists, and sends only what changed.
+      const isNewMobileDevice =
+        live.token.clientId !== null && (body.id ?? live.token.deviceId) === null && Object.keys(body).length > 0;
+      const given = isNewMobileDevice ? { ...body, name: body.name ?? null, type: body.type ?? null } : body;
+      const submitted = fillCleared(given, { clientName: clients.get(live.token.clientId ?? '')?.name, ...context });
+      const device = { ...submitted, id: body.id ?? ownDeviceOf(live.token) };
+      checkDevice(device);
+      const put = await writer.putDevice({ proof, device: describeDevice(device), request: context });
+      switch (put.outcome) {
+        case 'registered': {
+          const data = { deviceName: submitted.name ?? '' };
+          const { account, token } = live;
+          notifyDevices(service, devicesToNotify(service, account), {
+            event: 'device_connected',
+            data,
+            by: token.storedId,
+          });
+          return { ...(await restOfDevice(service, live, put)), ...submitted, id: put.id, createdAt: put.createdAt };
+        }
+        case 'updated':
+          return { ...(await restOfDevice(service, live, put)), ...submitted, id: put.id };
+        case 'unknown-device':
+          throw serviceError('UNKNOWN_DEVICE');
+        case 'session-has-device':
+          throw serviceError('SESSION_HAS_DEVICE', { extras: { deviceId: put.deviceId } });
+        case 'too-many-devices':
+          throw serviceError('REQUEST_BLOCKED');
+        case 'invalid-token':
+          throw serviceError('INVALID_TOKEN');
+      }
+    },
+  });
+}
+
+/** Mobile clients send null to clear a field. */
+function deviceSchema(development: boolean) {
+  const fields = deviceFields(development);
+  const { name, type, availableCommands } = fields;
+  return {
+    ...z.object(fields).partial().shape,
+    name: name.nullish(),
+    type: type.nullish(),
+    availableCommands: availableCommands.nullish(),
+  };
+}
+
+/**
+ * Every device needs a name and a type, so replace cleared values with defaults based on the OAuth client or
+ * User-Agent.
+ */
+function fillCleared(
+  { name, type, availableCommands, ...submitted }: z.infer<z.ZodObject<ReturnType<typeof deviceSchema>>>,
+  { clientName, userAgent }: { readonly clientName: string | undefined; readonly userAgent: string | null },
+) {
+  const { program, system } = parseUserAgent(userAgent ?? '');
+  const known = [program, system].filter((part) => part !== undefined).join(', ');
+  return {
+    ...submitted,
+    ...(name === undefined ? {} : { name: name ?? clientName ?? (known || 'Unnamed') }),
+    ...(type === undefined ? {} : { type: type ?? (clientName === undefined ? 'desktop' : 'mobile') }),
+    ...(availableCommands === undefined ? {} : { availableCommands: availableCommands ?? {} }),
+  };
+}
+
+/** A browser that uses a refresh token never sends a device id, so use the token's device. */
+function ownDeviceOf({ clientId, deviceId }: SessionRecord): string | undefined {
+  return clientId === null || deviceId === null ? undefined : deviceId;
+}
+
+/** @throws ServiceError naming the missing field */
+function checkDevice({ id, ...fields }: Parameters<typeof describeDevice>[0]): void {
+  if (id === undefined && (fields.name === undefined || fields.type === undefined)) throw missingParameter('id');
+  if (id !== undefined && Object.values(fields).every((value) => value === undefined)) throw missingParameter('value');
+  if (!arePushKeysPaired(fields)) throw missingParameter('pushAuthKey');
+}
+
+/** Browsers that use a refresh token need the complete device in the response, not only the fields that they sent. */
+async function restOfDevice(
+  service: WebheadService,
+  { token, account }: LiveToken<SessionRecord>,
+  { id }: { readonly id: string },
+): Promise<object> {
+  if (token.clientId === null) return {};
+  const found = (await liveDevices(service, account)).find(({ device }) => device.id === id);
+  return found === undefined ? DEVICE_DEFAULTS : deviceResponse(found.device);
+}
+
+function listDevices(service: WebheadService): Route {
+  return defineRoute({
+    method: 'GET',
+    path: '/v1/account/devices',
+    summary: "Lists the account's devices.",
+    authentication: 'sessionOrRefreshToken',
+    query: z.object({
+      filterIdleDevicesTimestamp: z
+        .string()
+        .regex(/^\d{1,16}$/)
+        .transform(Number)
+        .optional()
+        .describe('omits devices not used since this time, in ms'),
+    }),
+    answer: z.array(
+      z.looseObject({ id: z.string(), isCurrentDevice: z.boolean(), lastAccessTime: z.int().nullable() }),
+    ),
+    errors: [],
+    handle: async ({ live: { token, account }, query: { filterIdleDevicesTimestamp: usedSince = 0 } }) =>
+      (await liveDevices(service, account))
+        .map(({ device, lastAccessAt }) => ({
+          ...deviceResponse(device),
+          isCurrentDevice: device.sessionStoredId === token.storedId,
+          lastAccessTime: lastAccessAt,
+          // There is no IP geolocation, but mobile clients reject a device without this field.
+          location: {},
+        }))
+        .filter(({ isCurrentDevice, lastAccessTime }) => isCurrentDevice || lastAccessTime >= usedSince),
+  });
+}
+
+/** Mobile clients reject a device without these fields. Push endpoint expiry is not tracked. */
+const DEVICE_DEFAULTS = { availableCommands: {}, pushEndpointExpired: false };
+
+function deviceResponse({ id, name, type, pushCallback, pushPublicKey, pushAuthKey, availableCommands }: DeviceRecord) {
+  return {
+    ...DEVICE_DEFAULTS,
+    ...{ id, name, type, pushCallback, pushPublicKey },
+    ...(pushAuthKey === null ? {} : { pushAuthKey }),
+    ...(availableCommands === null ? {} : { availableCommands: JSON.parse(availableCommands) as object }),
+  };
+}
+
+function destroyDevice(service: WebheadService): Route {
+  return defineRoute({
+    method: 'POST',
+    path: '/v1/account/device/destroy',
+    summary: 'Removes a device, revoking its sessions, refresh tokens and all credentials issued from them.',
+    authentication: 'sessionOrRefreshToken',
+    body: z.object({ id: hex(32) }),
+    answer: emptyResponse,
+    errors: ['UNKNOWN_DEVICE'],
+    handle: async ({ live, body: { id }, proof, context }) => {
+      const { outcome } = await withSignOutNotices(service, live, () =>
+        service.writer.destroyDevice({ proof, id, request: context }),
+      );
+      switch (outcome) {
+        case 'destroyed':
+          return {};
+        case 'unknown-device':
+          throw serviceError('UNKNOWN_DEVICE');
+        case 'invalid-token':
+          throw serviceError('INVALID_TOKEN');
+      }
+    },
+  });
+}

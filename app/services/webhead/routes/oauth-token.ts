@@ -1,0 +1,278 @@
+/** The OAuth token endpoint. It accepts an authorization code, a refresh token or a session. */
+
+import * as z from 'zod';
+import { storedTokenId } from '../../../domain/accounts/sealing.ts';
+import { serviceError } from '../../../domain/accounts/service-errors.ts';
+import { deriveToken, storedBearerId, TOKEN_BYTES } from '../../../domain/accounts/tokens.ts';
+import { ACCESS_TOKEN_SECONDS_MAX } from '../../../domain/oauth/access-token.ts';
+import { decideScope, remainingScope, scopeWithin } from '../../../domain/oauth/authorization.ts';
+import { checkRedemption, parseStoredGrant, refreshTokenOf } from '../../../domain/oauth/authorization-code.ts';
+import { requestedScope } from '../../../domain/oauth/clients.ts';
+import { parseScopes, SYNC_SCOPES } from '../../../domain/oauth/scopes.ts';
+import type { HawkProof, RequestContext } from '../../../storage/commands/values.ts';
+import { type LiveToken, liveOneTimeToken, liveRefreshToken } from '../../../storage/live-tokens.ts';
+import type { AccountRecord, SessionRecord } from '../../../storage/records.ts';
+import { defineRoute, type Route } from '../route.ts';
+import type { WebheadService } from '../service.ts';
+import { hex } from '../values.ts';
+
+const ttl = z.coerce
+  .number()
+  .int()
+  .min(1)
+  .transform((seconds) => Math.min(seconds, ACCESS_TOKEN_SECONDS_MAX))
+  .default(ACCESS_TOKEN_SECONDS_MAX);
+
+const shared = { client_id: hex(16), ttl };
+const codeRedemption = z.object({
+  ...shared,
+  grant_type: z.literal('authorization_code').optional(),
+  code: hex(64),
+  code_verifier: z
+    .string()
+    .min(43)
+    .max(128)
+    .regex(/^[\w.~-]+$/),
+});
+const refreshGrant = z.object({
+  ...shared,
+  grant_type: z.literal('refresh_token'),
+  refresh_token: hex(64),
+  scope: requestedScope,
+});
+const sessionGrant = z.object({
+  ...shared,
+  grant_type: z.literal('fxa-credentials'),
+  scope: requestedScope,
+  access_type: z.enum(['online', 'offline']).default('online').describe('offline also issues a refresh token'),
+});
+
+type Granted = {
+  readonly access_token: string;
+  readonly token_type: 'bearer';
+  readonly scope: string;
+  readonly expires_in: number;
+};
+
+export function oauthTokenRoute(service: WebheadService, path: string): Route {
+  return defineRoute({
+    method: 'POST',
+    path,
+    summary:
+      'Issues an access token for an authorization code, a refresh token or the session that signed the request.',
+    authentication: 'optionalSessionToken',
+    takesForms: true,
+    body: z.discriminatedUnion('grant_type', [codeRedemption, refreshGrant, sessionGrant]),
+    answer: z.object({
+      access_token: z.string(),
+      token_type: z.literal('bearer'),
+      scope: z.string(),
+      expires_in: z.int().describe('seconds'),
+      auth_at: z.int().optional().describe('seconds: when the password was entered; absent for a refresh token'),
+      refresh_token: z.string().optional(),
+      session_token: z.string().optional(),
+      keys_jwe: z.string().optional(),
+    }),
+    errors: [
+      'UNKNOWN_CLIENT',
+      'INVALID_SCOPES',
+      'UNKNOWN_AUTHORIZATION_CODE',
+      'MISMATCHED_AUTHORIZATION_CODE',
+      'INVALID_PKCE_VERIFIER',
+      'MISSING_PAYLOAD_AUTHENTICATION',
+      'INVALID_PAYLOAD_HASH',
+      'UNVERIFIED_ACCOUNT',
+      'TOO_MANY_REQUESTS',
+    ],
+    handle: ({ body, live, proof, context, checkPayload }) => {
+      switch (body.grant_type) {
+        case undefined:
+        case 'authorization_code':
+          return redeemCode(service, { body, session: live?.token, context });
+        case 'refresh_token':
+          return refresh(service, { body, context });
+        case 'fxa-credentials':
+          // Require the payload hash, so that under strict Hawk a captured access token request cannot be replayed for
+          // a long-lived token.
+          if (live !== undefined && body.access_type === 'offline') checkPayload();
+          return grantToSession(service, { body, live, proof, context });
+      }
+    },
+  });
+}
+
+interface Redemption {
+  readonly body: z.infer<typeof codeRedemption>;
+  /** The session that signed the request, if one did. */
+  readonly session: SessionRecord | undefined;
+  readonly context: RequestContext;
+}
+
+/**
+ * Signs the access token before consuming the code, so that the client can retry with the same code after a failure.
+ */
+async function redeemCode(service: WebheadService, { body, session, context }: Redemption) {
+  const { reader, writer, clients, random, now } = service;
+  const { code } = body;
+  const kind = 'authorizationCode';
+  const redeemer = { clientId: body.client_id, codeVerifier: body.code_verifier };
+  const stored = await reader.oneTimeTokenWithAccount(kind, storedBearerId(kind, code), context);
+  // Forward a reused code to the dbwriter, which revokes the tokens that were issued for it.
+  if (stored !== undefined && stored.token.deadAt !== null)
+    await writer.redeemAuthorizationCode({ code, ...redeemer, request: context });
+  const found = liveOneTimeToken(stored, { now: now() });
+  if (found === undefined) throw serviceError('UNKNOWN_AUTHORIZATION_CODE');
+  const grant = parseStoredGrant(found.token.payload);
+  const refusal = checkRedemption(grant, redeemer);
+  if (refusal !== undefined) throw serviceError(REFUSED[refusal]);
+  const sign = (sessionStoredId: string) =>
+    signAccess(service, {
+      account: found.account,
+      clientId: grant.clientId,
+      scope: grant.scope,
+      sessionStoredId,
+      lifeSeconds: body.ttl,
+    });
+  const seed = random(TOKEN_BYTES).toString('hex');
+  const expected = grant.isOffline
+    ? storedBearerId('refreshToken', refreshTokenOf({ code, seed }))
+    : grant.sessionStoredId;
+  const signed = await sign(expected);
+  const holdsSession = session?.storedId === grant.sessionStoredId && clients.get(grant.clientId)?.isBrowser === true;
+  const owner = session === undefined ? {} : { uid: session.uid };
+  const redeemed = await writer.redeemAuthorizationCode({
+    code,
+    ...redeemer,
+    ...owner,
+    holdsSession,
+    seed,
+    request: context,
+  });
+  if (redeemed.outcome !== 'redeemed') throw serviceError(REFUSED[redeemed.outcome]);
+  const { refreshToken, sessionToken } = redeemed;
+  // The dbwriter generates session tokens itself, and older releases also generate the refresh token. In those cases,
+  // sign again.
+  const issued = issuedStoredId(redeemed) ?? expected;
+  const granted = issued === expected ? signed : await sign(issued);
+  return {
+    ...granted,
+    auth_at: grant.authAt,
+    ...(refreshToken === undefined ? {} : { refresh_token: refreshToken }),
+    ...(sessionToken === undefined ? {} : { session_token: sessionToken }),
+    ...(grant.keysJwe === undefined ? {} : { keys_jwe: grant.keysJwe }),
+  };
+}
+
+/**
+ * Returns the stored id of the credential that the code issued, if any. Revoking it also invalidates the access token.
+ */
+function issuedStoredId({
+  refreshToken,
+  sessionToken,
+}: Partial<Record<'refreshToken' | 'sessionToken', string | undefined>>): string | undefined {
+  if (refreshToken !== undefined) return storedBearerId('refreshToken', refreshToken);
+  if (sessionToken === undefined) return undefined;
+  return storedTokenId(deriveToken('sessionToken', Buffer.from(sessionToken, 'hex')).tokenId.toString('hex'));
+}
+
+const REFUSED = {
+  'wrong-client': 'MISMATCHED_AUTHORIZATION_CODE',
+  'wrong-verifier': 'INVALID_PKCE_VERIFIER',
+  'unknown-code': 'UNKNOWN_AUTHORIZATION_CODE',
+} as const;
+
+async function refresh(
+  service: WebheadService,
+  { body, context }: { readonly body: z.infer<typeof refreshGrant>; readonly context: RequestContext },
+) {
+  const { reader, clients, toucher, now, sessionIdleMs } = service;
+  const token = body.refresh_token;
+  const found = await reader.sessionWithAccount(storedBearerId('refreshToken', token), context);
+  const live = liveRefreshToken(found, { now: now(), idleMsMax: sessionIdleMs });
+  // Only a 401 makes mobile clients sign in again. After any other error they retry forever.
+  if (live === undefined || live.token.clientId !== body.client_id) throw serviceError('INVALID_TOKEN');
+  const client = clients.get(body.client_id);
+  if (client === undefined) throw serviceError('UNKNOWN_CLIENT');
+  const { scope: granted } = live.token;
+  const narrowed =
+    body.scope === '' ? remainingScope(granted, client.scope) : scopeWithin(granted, { client, asked: body.scope });
+  if (narrowed === undefined) throw serviceError('INVALID_SCOPES');
+  const proof = { authorization: `Bearer ${token}`, method: 'POST', path: '/' } as const;
+  toucher.touch({ ...live, proof, context, isForSync: isForSync(narrowed) });
+  return signAccess(service, {
+    account: live.account,
+    clientId: live.token.clientId,
+    scope: narrowed,
+    sessionStoredId: live.token.storedId,
+    lifeSeconds: body.ttl,
+  });
+}
+
+function isForSync(scope: string): boolean {
+  return parseScopes(scope)?.some((one) => SYNC_SCOPES.includes(one)) === true;
+}
+
+interface SessionGrant {
+  readonly body: z.infer<typeof sessionGrant>;
+  readonly live: LiveToken<SessionRecord> | undefined;
+  readonly proof: HawkProof;
+  readonly context: RequestContext;
+}
+
+/**
+ * Issues tokens for a session. Also records session activity, because this is one of the few requests that Firefox
+ * sends regularly. Mobile clients use it to get a new refresh token after a password change.
+ */
+async function grantToSession(service: WebheadService, { body, live, proof, context }: SessionGrant) {
+  if (live === undefined) throw serviceError('MISSING_AUTHENTICATION');
+  if (service.clients.get(body.client_id)?.isBrowser !== true) throw serviceError('UNKNOWN_CLIENT');
+  if (!live.account.verified) throw serviceError('UNVERIFIED_ACCOUNT');
+  service.toucher.touch({ ...live, proof, context, isForSync: isForSync(body.scope) });
+  const decided = decideScope(service.clients, { clientId: body.client_id, scope: body.scope });
+  if (decided.refusal !== undefined) throw serviceError(decided.refusal);
+  const asked = { clientId: body.client_id, scope: decided.scope };
+  const grant = async (sessionStoredId: string) => ({
+    ...(await signAccess(service, { ...asked, account: live.account, sessionStoredId, lifeSeconds: body.ttl })),
+    auth_at: Math.floor(live.token.createdAt / 1000),
+  });
+  if (body.access_type === 'online') return grant(live.token.storedId);
+  const { clientAddress } = context;
+  await service.limiter.check({ action: 'createAuthorizationCode', clientAddress, email: live.account.email });
+  const created = await service.writer.createRefreshToken({ proof, ...asked, request: context });
+  switch (created.outcome) {
+    case 'created':
+      return {
+        ...(await grant(storedBearerId('refreshToken', created.refreshToken))),
+        refresh_token: created.refreshToken,
+      };
+    case 'unverified-account':
+      throw serviceError('UNVERIFIED_ACCOUNT');
+    case 'invalid-token':
+      throw serviceError('INVALID_TOKEN');
+  }
+}
+
+interface Access {
+  readonly account: AccountRecord;
+  readonly clientId: string;
+  readonly scope: string;
+  readonly sessionStoredId: string;
+  readonly lifeSeconds: number;
+}
+
+/** Rechecks the scopes before signing, because the operator may have withdrawn some since they were granted. */
+async function signAccess({ keysigner, clients }: WebheadService, { account, ...asked }: Access): Promise<Granted> {
+  const { uid, generation, keysChangedAt } = account;
+  const decided = decideScope(clients, asked);
+  if (decided.refusal !== undefined) throw serviceError(decided.refusal);
+  const { scope } = decided;
+  const signed = await keysigner.signAccessToken({ ...asked, scope, uid, generation, keysChangedAt });
+  if (signed.outcome === 'too-many-requests')
+    throw serviceError('TOO_MANY_REQUESTS', { extras: { retryAfter: signed.retryAfterSeconds } });
+  return {
+    access_token: signed.accessToken,
+    token_type: 'bearer',
+    scope,
+    expires_in: asked.lifeSeconds,
+  };
+}

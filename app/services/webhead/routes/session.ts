@@ -1,0 +1,120 @@
+/** Routes for session status, sign-out, key fetch and certificate signing. */
+
+import * as z from 'zod';
+import { serviceError } from '../../../domain/accounts/service-errors.ts';
+import { clientPublicKey, missingKeyField } from '../../../domain/browserid/public-key.ts';
+import { defineRoute, emptyResponse, invalidParameter, missingParameter, type Route } from '../route.ts';
+import type { WebheadService } from '../service.ts';
+import { withSignOutNotices } from '../sign-out-notices.ts';
+import { duration, hex, service as serviceName } from '../values.ts';
+
+const MAX_CERTIFICATE_LIFETIME_MS = 86_400_000;
+
+export function sessionRoutes(service: WebheadService): readonly Route[] {
+  return [sessionStatus(), destroySession(service), fetchKeys(service), signCertificate(service)];
+}
+
+function sessionStatus(): Route {
+  return defineRoute({
+    method: 'GET',
+    path: '/v1/session/status',
+    summary: 'Checks whether the session is valid.',
+    authentication: 'sessionToken',
+    answer: z.object({ uid: z.string(), state: z.string().describe('verified or unverified') }),
+    errors: [],
+    handle: async ({ live: { account } }) => ({
+      uid: account.uid,
+      state: account.verified ? 'verified' : 'unverified',
+    }),
+  });
+}
+
+function destroySession(service: WebheadService): Route {
+  return defineRoute({
+    method: 'POST',
+    path: '/v1/session/destroy',
+    summary:
+      'Revokes only this session. With the token id of another session of the account, signs out that client instead.',
+    authentication: 'sessionToken',
+    body: z.object({ customSessionToken: hex(64).optional() }),
+    answer: emptyResponse,
+    errors: [],
+    handle: async ({ live, proof, body: { customSessionToken: otherTokenId }, context }) => {
+      const { outcome } = await withSignOutNotices(service, live, () =>
+        service.writer.destroySession({ proof, otherTokenId, request: context }),
+      );
+      if (outcome === 'invalid-token') throw serviceError('INVALID_TOKEN');
+      return {};
+    },
+  });
+}
+
+function fetchKeys({ writer }: WebheadService): Route {
+  return defineRoute({
+    method: 'GET',
+    path: '/v1/account/keys',
+    summary:
+      'Returns the encrypted keys and consumes the key fetch token. The token is not consumed while the account is unverified.',
+    authentication: 'keyFetchToken',
+    answer: z.object({ bundle: z.string() }),
+    errors: ['UNVERIFIED_ACCOUNT'],
+    handle: async ({ live: { account }, proof, context }) => {
+      if (!account.verified) throw serviceError('UNVERIFIED_ACCOUNT');
+      const fetched = await writer.fetchKeys({ proof, request: context });
+      switch (fetched.outcome) {
+        case 'keys':
+          return { bundle: fetched.bundle };
+        case 'unverified-account':
+          throw serviceError('UNVERIFIED_ACCOUNT');
+        case 'invalid-token':
+          throw serviceError('INVALID_TOKEN');
+      }
+    },
+  });
+}
+
+function signCertificate({ keysigner, toucher }: WebheadService): Route {
+  return defineRoute({
+    method: 'POST',
+    path: '/v1/certificate/sign',
+    summary: "Signs a client's public key.",
+    authentication: 'sessionToken',
+    signedPayload: true,
+    query: z.object({ service: serviceName.optional() }),
+    body: z.object({ publicKey: clientPublicKey, duration: duration(MAX_CERTIFICATE_LIFETIME_MS) }),
+    answer: z.object({ cert: z.string() }),
+    errors: ['UNVERIFIED_ACCOUNT', 'TOO_MANY_REQUESTS'],
+    handle: async ({ live, body: { publicKey, duration: durationMs }, proof, context, headers, setHeader }) => {
+      const { token, account } = live;
+      if (!account.verified) throw serviceError('UNVERIFIED_ACCOUNT');
+      const missing = missingKeyField(publicKey);
+      if (missing !== undefined) throw missingParameter(missing);
+      // Certificates are used only with token servers, so this counts as Sync activity.
+      toucher.touch({ token, account, proof, context, isForSync: true });
+      const { uid, email, generation, keysChangedAt } = account;
+      const lastAuthAt = Math.floor(token.createdAt / 1000);
+      const certificateRequest = {
+        uid,
+        email,
+        generation,
+        keysChangedAt,
+        lastAuthAt,
+        deviceId: token.deviceId,
+        publicKey,
+        durationMs,
+      };
+      const signed = await keysigner.signCertificate(certificateRequest, { isTimed: headers['x-timing'] === 'hop' });
+      switch (signed.outcome) {
+        case 'signed':
+          // For load tests: reports network and load balancer latency between webhead and keysigner, excluding signing
+          // time.
+          if (signed.hopMs !== undefined) setHeader('server-timing', `hop;dur=${signed.hopMs.toFixed(3)}`);
+          return { cert: signed.cert };
+        case 'too-many-requests':
+          throw serviceError('TOO_MANY_REQUESTS', { extras: { retryAfter: signed.retryAfterSeconds } });
+        case 'duration-too-long':
+          throw invalidParameter('duration');
+      }
+    },
+  });
+}

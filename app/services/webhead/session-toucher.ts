@@ -1,0 +1,62 @@
+/** Updates a session's last access time. Writes are throttled and run in the background. */
+
+import { LRUCache } from 'lru-cache';
+import type { Log } from '../../platform/log.ts';
+import type { AccountWriter } from '../../storage/commands/table.ts';
+import type { HawkProof, RequestContext } from '../../storage/commands/values.ts';
+import type { AccountRecord, SessionRecord } from '../../storage/records.ts';
+
+const MAX_CONCURRENT_WRITES = 32;
+const CACHE_SIZE = 10_000;
+/** The last Sync time is normally saved with the access time. It triggers a separate write only at this interval. */
+const SYNC_AFTER_MS = 86_400_000;
+
+export interface SessionToucher {
+  touch(use: SessionUse): void;
+}
+
+interface SessionUse {
+  readonly token: SessionRecord;
+  readonly account: AccountRecord;
+  readonly proof: HawkProof;
+  readonly context: RequestContext;
+  /** Whether the request is for a Firefox Sync token. */
+  readonly isForSync?: boolean;
+}
+
+/**
+ * @param afterMs the minimum interval between writes for a session. An account without a locale is updated immediately.
+ */
+export function createSessionToucher({
+  writer,
+  afterMs,
+  now,
+  log,
+}: {
+  writer: Pick<AccountWriter, 'touchSession'>;
+  afterMs: number;
+  now: () => number;
+  log: Log;
+}): SessionToucher {
+  const touchedAt = new LRUCache<string, number>({ max: CACHE_SIZE });
+  const syncedAt = new LRUCache<string, number>({ max: CACHE_SIZE });
+  let touches = 0;
+  return {
+    touch: ({ token, account, proof, context, isForSync = false }) => {
+      const writtenAt = Math.max(token.lastAccessAt, touchedAt.get(token.storedId) ?? 0);
+      const lacksLocale = account.locale === null && context.acceptLanguage !== null && !touchedAt.has(token.storedId);
+      const lastSyncAt = Math.max(token.syncedAt ?? 0, syncedAt.get(token.storedId) ?? 0);
+      const isDue = now() - writtenAt >= afterMs || lacksLocale || (isForSync && now() - lastSyncAt >= SYNC_AFTER_MS);
+      if (!isDue || touches >= MAX_CONCURRENT_WRITES) return;
+      touches += 1;
+      touchedAt.set(token.storedId, now());
+      if (isForSync) syncedAt.set(token.storedId, now());
+      writer
+        .touchSession({ proof, request: context, ...(isForSync ? { isForSync } : {}) })
+        .catch((error: unknown) => log.warn({ err: error, uid: token.uid }, 'failed to update the session access time'))
+        .finally(() => {
+          touches -= 1;
+        });
+    },
+  };
+}

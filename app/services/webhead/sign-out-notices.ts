@@ -1,0 +1,34 @@
+/** Notifies an account's devices of the devices that a sign-out removed. One sign-out can remove several. */
+
+import type { LiveToken } from '../../storage/live-tokens.ts';
+import type { DeviceRecord, SessionRecord } from '../../storage/records.ts';
+import { devicesToNotify, liveDevices, notifyDisconnected } from './device-notices.ts';
+import type { WebheadService } from './service.ts';
+
+/** Limits the removals that are broadcast, since each is a push to every device. A removed device is always notified of its own removal. */
+const ANNOUNCED_MAX = 5;
+
+/** Runs a sign-out, and then sends the notices in the background. */
+export async function withSignOutNotices<Outcome>(
+  service: WebheadService,
+  { token, account }: LiveToken<SessionRecord>,
+  signOut: () => Promise<Outcome>,
+): Promise<Outcome> {
+  const before = await devicesToNotify(service, account);
+  const outcome = await signOut();
+  const notify = (after: readonly { readonly device: DeviceRecord }[]) => {
+    const remaining = new Set(after.map(({ device }) => device.id));
+    for (const [index, gone] of before.filter(({ id }) => !remaining.has(id)).entries()) {
+      const receivers = before.filter((one) => one === gone || (index < ANNOUNCED_MAX && remaining.has(one.id)));
+      notifyDisconnected(service, Promise.resolve(receivers), { isGone: (one) => one === gone, by: token.storedId });
+    }
+  };
+  if (before.length > 0) {
+    liveDevices(service, account)
+      .then(notify)
+      .catch((error: unknown) =>
+        service.log.warn({ err: error, uid: account.uid }, 'devices were not notified of a sign-out'),
+      );
+  }
+  return outcome;
+}

@@ -1,0 +1,148 @@
+/** The webhead's client for the stretcher, a dedicated password hashing process. */
+
+import { connect, type Socket } from 'node:net';
+import { stretchPassword, type VerifierVersion } from '../../../domain/accounts/verifier.ts';
+import type { StretchedPassword } from '../../../storage/commands/values.ts';
+import { readMessages, stretcherResponse, writeMessage } from './wire.ts';
+
+/** The stretcher's queue is full, or the process is down. */
+export class StretcherBusy extends Error {
+  override readonly name = 'StretcherBusy';
+}
+
+/** The client's site has more than its share of the queue. */
+export class TooManyHashes extends Error {
+  override readonly name = 'TooManyHashes';
+}
+
+export interface PasswordToStretch {
+  /** 64 hex characters, as is the salt. */
+  readonly authPW: string;
+  readonly authSalt: string;
+  readonly verifierVersion: VerifierVersion;
+  /** Aborting cancels the hash if it has not started. */
+  readonly signal: AbortSignal;
+  /** Sites are served round-robin, and each has a limited share of the queue. Undefined: the client is exempt. */
+  readonly site?: string | undefined;
+}
+
+export interface Stretcher {
+  /** @throws StretcherBusy, TooManyHashes */
+  stretch(password: PasswordToStretch): Promise<StretchedPassword>;
+  close(): Promise<void>;
+}
+
+/** Added to the queue timeout. A hash takes under a second even under load, and clients wait 30 s for a response. */
+const HASH_TIMEOUT_MS = 5_000;
+
+interface StretchedKeys {
+  readonly verifyHash: string;
+  readonly wrapwrapKey: string;
+}
+
+interface PendingCall {
+  readonly resolve: (keys: StretchedKeys) => void;
+  readonly reject: (error: StretcherBusy | TooManyHashes) => void;
+  readonly site: string | undefined;
+}
+
+/** @param waitMsMax the stretcher's queue timeout. */
+export function connectStretcher({
+  socketPath,
+  waitMsMax,
+  callsMax,
+}: {
+  socketPath: string;
+  waitMsMax: number;
+  /**
+   * The limit on this process's pending calls. Above it, only sites with no pending call are admitted, up to twice the
+   * limit.
+   */
+  callsMax: number;
+}): Stretcher {
+  const waiting = new Map<number, PendingCall>();
+  let socket: Socket | undefined;
+  let lastId = 0;
+
+  const finish = (id: number, settle: (call: PendingCall) => void) => {
+    const call = waiting.get(id);
+    waiting.delete(id);
+    if (call !== undefined) settle(call);
+  };
+
+  /** Connects lazily, and reconnects after the connection is lost. */
+  const open = (): Socket => {
+    if (socket !== undefined) return socket;
+    const opened = connect(socketPath);
+    let cause: Error | undefined;
+    opened.on('error', (error) => {
+      cause = error;
+    });
+    opened.on('close', () => {
+      socket = undefined;
+      for (const id of [...waiting.keys()])
+        finish(id, ({ reject }) => reject(new StretcherBusy('lost the connection to the stretcher', { cause })));
+    });
+    readMessages(opened, stretcherResponse, (response) => {
+      finish(response.id, ({ resolve, reject }) => {
+        if (!('refused' in response)) resolve({ verifyHash: response.verifyHash, wrapwrapKey: response.wrapwrapKey });
+        else if (response.isOverShare) reject(new TooManyHashes(response.refused));
+        else reject(new StretcherBusy(`the stretcher refused: ${response.refused}`));
+      });
+    });
+    socket = opened;
+    return opened;
+  };
+
+  const requestHash = ({
+    authPW,
+    authSalt,
+    verifierVersion,
+    signal,
+    site,
+  }: PasswordToStretch & { verifierVersion: 1 | 2 }) => {
+    const isSiteWaiting = () => [...waiting.values()].some((call) => call.site === site);
+    if (waiting.size >= 2 * callsMax || (waiting.size >= callsMax && isSiteWaiting()))
+      throw new StretcherBusy(`more than ${callsMax} password hashes are pending`);
+    lastId += 1;
+    const id = lastId;
+    const { promise, resolve, reject } = Promise.withResolvers<StretchedKeys>();
+    waiting.set(id, { resolve, reject, site });
+    const cancel = (reason: string) =>
+      finish(id, (call) => {
+        if (socket !== undefined) writeMessage(socket, { id, gone: true });
+        call.reject(new StretcherBusy(reason));
+      });
+    const onAbort = () => cancel('the client disconnected');
+    const timer = setTimeout(() => cancel('the stretcher timed out'), waitMsMax + HASH_TIMEOUT_MS);
+    signal.addEventListener('abort', onAbort, { once: true });
+    writeMessage(open(), { id, authPW, authSalt, verifierVersion, site });
+    if (signal.aborted) onAbort();
+    return promise.finally(() => {
+      clearTimeout(timer);
+      signal.removeEventListener('abort', onAbort);
+    });
+  };
+
+  return {
+    stretch: async (password) => {
+      const { authSalt, verifierVersion } = password;
+      const keys =
+        verifierVersion === 0 ? await stretchWeakly(password) : await requestHash({ ...password, verifierVersion });
+      return { authSalt, verifierVersion, ...keys };
+    },
+    close: async () => {
+      socket?.destroy();
+    },
+  };
+}
+
+/** Version 0 is test-only and cheap, so it runs in this process. */
+async function stretchWeakly({ authPW, authSalt }: PasswordToStretch) {
+  const keys = await stretchPassword({
+    authPW: Buffer.from(authPW, 'hex'),
+    authSalt: Buffer.from(authSalt, 'hex'),
+    verifierVersion: 0,
+  });
+  return { verifyHash: keys.verifyHash.toString('hex'), wrapwrapKey: keys.wrapwrapKey.toString('hex') };
+}

@@ -1,0 +1,189 @@
+/** Reads and updates accounts on Cassandra. Each update is one LWT on the account's row (its claim). */
+
+import { StoreUnavailable } from '../errors.ts';
+import type { AccountKey, AccountStore } from '../ports.ts';
+import type { SealedAccountRecord } from '../records.ts';
+import { claimByEmail, claimByUid } from './claims.ts';
+import type { NamedValues, Row } from './client.ts';
+import { isLive, numberOf, passwordValues, sealedAccountRecord, textOf } from './columns.ts';
+import { deleteAccountMessages } from './device-command-operations.ts';
+import type { EventFeed } from './events.ts';
+import type { ChangeState, LwtOutcome } from './lwt.ts';
+import { deadlineOf, runLwt, type StoreContext } from './operation.ts';
+import { STATEMENTS } from './statements.ts';
+import { repairEntry } from './uid-index.ts';
+
+type AccountOperations = Pick<
+  AccountStore,
+  | 'sealedAccountByUid'
+  | 'sealedAccountByEmail'
+  | 'confirmedAccount'
+  | 'setPassword'
+  | 'resealSecrets'
+  | 'rememberSpelling'
+  | 'markVerified'
+  | 'lockAccount'
+  | 'unlockAccount'
+  | 'backfillLocale'
+>;
+
+export function createAccountOperations(context: StoreContext, feed: EventFeed): AccountOperations {
+  const { client, confirmations } = context;
+  return {
+    sealedAccountByUid: async (uid, requester) =>
+      sealedOf(await claimByUid(context, 'readSealedAccount', { uid, requester })),
+    sealedAccountByEmail: async (normalizedEmail, requester) => {
+      const account = sealedOf(await claimByEmail(context, 'readSealedAccount', { normalizedEmail, requester }));
+      if (account !== undefined) await repairEntry(client, account);
+      return account;
+    },
+    confirmedAccount: async (account, requester) => {
+      if (account.normalizedEmail === '') return undefined;
+      const [row] = await confirmations.claims(STATEMENTS.readSealedAccount, keyOf(account), requester);
+      return isLive(row, account.uid) ? sealedAccountRecord(row) : undefined;
+    },
+
+    setPassword: (account, { events, ...options }) =>
+      feed.withEvents('set', { account, events }, (deadline) =>
+        setPassword(context, { account, ...options, deadline }),
+      ),
+    markVerified: (account, { events, unlock }) =>
+      feed.withEvents('verified', { account, events }, (deadline) =>
+        markVerified(context, { account, unlock, deadline }),
+      ),
+    lockAccount: async (account, { lockedAt, sealedUnlockCode }) => {
+      const locked = await changeClaim(context, account, {
+        cql: STATEMENTS.lockAccount,
+        values: { locked_at: lockedAt, sealed_unlock_code: sealedUnlockCode },
+        judge: (row) => {
+          if (textOf(row, 'sealed_unlock_code') === sealedUnlockCode) return 'mine';
+          return numberOf(row, 'locked_at') === 0 ? 'as-seen' : 'moved';
+        },
+      });
+      if (locked.outcome === 'done') return 'locked';
+      return isLive(locked.row, account.uid) ? 'already-locked' : 'unknown-account';
+    },
+    unlockAccount: (account) => unlock(context, account, deadlineOf(context)),
+
+    resealSecrets: (account, { seen, sealedSecrets }) =>
+      changeIfPossible(context, account, {
+        cql: STATEMENTS.resealSecrets,
+        values: { sealed_secrets: sealedSecrets, seen_sealed_secrets: seen },
+      }),
+    rememberSpelling: (account, { generation, spelling }) =>
+      changeIfPossible(context, account, {
+        cql: STATEMENTS.setPasswordSpelling,
+        values: { spelling, spelling_generation: generation },
+      }),
+    backfillLocale: (account, locale) =>
+      changeIfPossible(context, account, { cql: STATEMENTS.setLocale, values: { locale } }),
+  };
+}
+
+function sealedOf(claim: Row | undefined): SealedAccountRecord | undefined {
+  return claim === undefined ? undefined : sealedAccountRecord(claim);
+}
+
+type ChangeOf<Operation extends 'setPassword' | 'markVerified'> = {
+  readonly account: AccountKey;
+  readonly deadline: number;
+} & Omit<Parameters<AccountStore[Operation]>[1], 'events'>;
+
+async function setPassword(
+  context: StoreContext,
+  { account, seenGeneration, password, deadline }: ChangeOf<'setPassword'>,
+): Promise<'set' | 'generation-moved' | 'unknown-account'> {
+  const { generation, authSalt } = password;
+  const set = await changeClaim(context, account, {
+    deadline,
+    cql: STATEMENTS.setPassword,
+    values: { ...passwordValues(password), seen_generation: seenGeneration },
+    judge: (row) => {
+      // Compare the salt, which is unique per password. The secrets are not stable, because a login may re-encrypt
+      // them.
+      if (textOf(row, 'auth_salt') === authSalt) return 'mine';
+      if (numberOf(row, 'generation') === seenGeneration) return 'as-seen';
+      // A later password may have overwritten ours, unless `previous_generation` shows that it replaced an earlier one.
+      const mayBeOverwritten =
+        numberOf(row, 'generation') > generation && numberOf(row, 'previous_generation') >= generation;
+      return mayBeOverwritten ? 'obscured' : 'moved';
+    },
+  });
+  if (set.outcome !== 'done') return isLive(set.row, account.uid) ? 'generation-moved' : 'unknown-account';
+  await deleteAccountMessages(context.client, account.uid);
+  return 'set';
+}
+
+async function markVerified(
+  context: StoreContext,
+  { account, unlock: unlocks, deadline }: ChangeOf<'markVerified'>,
+): Promise<'verified' | 'already-verified' | 'unknown-account'> {
+  const verifiedBy = context.newId();
+  const marked = await changeClaim(context, account, {
+    deadline,
+    cql: unlocks ? STATEMENTS.markVerifiedAndUnlock : STATEMENTS.markVerified,
+    values: { verified_by: verifiedBy },
+    judge: (row) => {
+      if (textOf(row, 'verified_by') === verifiedBy) return 'mine';
+      return row['verified'] === true ? 'moved' : 'as-seen';
+    },
+  });
+  if (marked.outcome === 'done') return 'verified';
+  if (!isLive(marked.row, account.uid)) return 'unknown-account';
+  if (unlocks && numberOf(marked.row, 'locked_at') > 0) await unlock(context, account, deadline);
+  return 'already-verified';
+}
+
+async function unlock(context: StoreContext, account: AccountKey, deadline: number): Promise<void> {
+  await changeClaim(context, account, {
+    deadline,
+    cql: STATEMENTS.unlockAccount,
+    judge: (row) => (numberOf(row, 'locked_at') === 0 ? 'mine' : 'as-seen'),
+  });
+}
+
+interface ClaimChange {
+  readonly cql: string;
+  /** All values except the account's key. */
+  readonly values?: NamedValues;
+}
+
+/** Updates the claim of a live account. `judge` is called only with rows that still belong to the account. */
+function changeClaim(
+  context: StoreContext,
+  account: AccountKey,
+  options: ClaimChange & { judge: (row: Row) => ChangeState; deadline?: number },
+): Promise<LwtOutcome> {
+  const { cql, values, judge, deadline = deadlineOf(context) } = options;
+  return runLwt(
+    context,
+    {
+      scope: 'world',
+      change: { cql, values: { ...values, ...keyOf(account) } },
+      readBack: { cql: STATEMENTS.readSealedAccount, values: keyOf(account) },
+      // If the account was deleted in the meantime, the row no longer shows whether the change was applied.
+      classify: (row) => (isLive(row, account.uid) ? judge(row) : 'obscured'),
+    },
+    deadline,
+  );
+}
+
+/**
+ * Applies a best-effort update. The request succeeds even if the update fails, for example during a partition between
+ * regions.
+ */
+async function changeIfPossible(
+  { client }: StoreContext,
+  account: AccountKey,
+  { cql, values }: ClaimChange,
+): Promise<void> {
+  try {
+    await client.decide(cql, { ...values, ...keyOf(account) }, 'world');
+  } catch (error) {
+    if (!(error instanceof StoreUnavailable)) throw error;
+  }
+}
+
+function keyOf({ uid, normalizedEmail }: AccountKey) {
+  return { uid, normalized_email: normalizedEmail };
+}

@@ -1,0 +1,67 @@
+/** Global counters, updated by compare-and-swap: the used slots of each storage node, and the last allocated uid. */
+
+import { StoreUnavailable } from '../../errors.ts';
+import type { Row } from '../client.ts';
+import { numberOf, textOf } from '../columns.ts';
+import { deadlineOf, pause, type StoreContext, type Swap, swapRow } from '../operation.ts';
+import { ASSIGNMENT_STATEMENTS } from './statements.ts';
+
+const { readNumber: read, createNumber: create, changeNumber: change } = ASSIGNMENT_STATEMENTS;
+
+/** Maximum attempts when other dbwriters win the race. */
+const ATTEMPTS_MAX = 20;
+/** The first hex digits of `change_id` hold the recount number, so that one write updates both. */
+const RECOUNTS_DIGITS = 8;
+
+export interface CounterState {
+  readonly number: number;
+  /** Number of recounts so far. Slots that were reserved before a recount must not be released. */
+  readonly recounts: number;
+}
+
+/** Reads a counter in the local region. A counter that was never written is 0. */
+export async function readLocalCounter({ client }: Pick<StoreContext, 'client'>, name: string): Promise<CounterState> {
+  const [row] = await client.read(read, { name });
+  return toCounterState(row);
+}
+
+/**
+ * Updates a counter, which starts at 0.
+ * @param next returns the new value, or undefined to leave it unchanged.
+ * @param options.isRecount whether the new value is independent of the old one.
+ * @returns the previous value. If a response was lost, the update may have been applied twice, which wastes a few uids
+ * or slots.
+ */
+export async function changeNumber(
+  context: StoreContext,
+  name: string,
+  next: (before: CounterState) => number | undefined,
+  { isRecount = false } = {},
+): Promise<CounterState> {
+  const deadline = deadlineOf(context);
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt += 1) {
+    const [row] = await context.client.read(read, { name }, { confirmed: 'serial' });
+    const before = toCounterState(row);
+    const after = next(before);
+    if (after === undefined) return before;
+    const recounts = (before.recounts + Number(isRecount)).toString(16).padStart(RECOUNTS_DIGITS, '0');
+    const swap: Swap = {
+      scope: 'world',
+      statements: { read, create, change },
+      keys: { name },
+      values: { number: after },
+      seenId: textOf(row, 'change_id'),
+      changeId: recounts + context.newId().slice(RECOUNTS_DIGITS),
+    };
+    if (await swapRow(context, swap, deadline)) return before;
+    await pause();
+  }
+  throw new StoreUnavailable(
+    `a counter was modified concurrently ${ATTEMPTS_MAX} times: too many dbwriters for one storage node`,
+  );
+}
+
+function toCounterState(row: Row | undefined): CounterState {
+  const recounts = Number.parseInt(textOf(row, 'change_id').slice(0, RECOUNTS_DIGITS), 16) || 0;
+  return { number: numberOf(row, 'number'), recounts };
+}

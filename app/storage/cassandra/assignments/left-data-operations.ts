@@ -1,0 +1,135 @@
+/**
+ * The purge queue on Cassandra: data that users left on storage nodes, partitioned by day. A partition is dropped once
+ * all its data is purged.
+ */
+
+import type { AssignmentStore, LeftData } from '../../assignment-ports.ts';
+import type { NamedValues } from '../client.ts';
+import { numberOf, textOf } from '../columns.ts';
+import { hasLeft, storedAssignment } from './assignment-row.ts';
+import { leftRecord } from './columns.ts';
+import { ASSIGNMENT_STATEMENTS } from './statements.ts';
+import { bucketOf, cursorAt, dayOf, readAssignment } from './user-change.ts';
+import type { AssignmentContext } from './user-operations.ts';
+
+const DAYS_MAX = 4000;
+const PAGE_SIZE = 100;
+/** Days for which a past day's partition may still receive entries, to allow for clock skew. */
+const DAYS_OPEN = 2;
+
+interface DayQuery {
+  readonly day: number;
+  readonly after: string;
+  readonly end: string;
+  readonly rowsMax: number;
+}
+
+export type LeftEntry = Omit<LeftData, 'isNodeDown'> & { readonly node: string };
+
+type Client = AssignmentContext['client'];
+
+export function createLeftDataOperations(context: AssignmentContext): Pick<AssignmentStore, 'leftData' | 'forgetData'> {
+  const { client, nodesOf, now } = context;
+
+  /** Returns false if the data is already purged, or if the reassignment that queued it was never applied. */
+  const needsPurge = async (service: string, { email, uid, node }: LeftEntry): Promise<boolean> => {
+    const [known] = await client.read(ASSIGNMENT_STATEMENTS.readNodeUser, userKeys(service, { node, uid }));
+    return known !== undefined && hasLeft(await readAssignment(context, { service, email }), uid);
+  };
+  const leftOnDay = async (service: string, { day, after, end, rowsMax }: DayQuery) => {
+    const found: LeftEntry[] = [];
+    for await (const page of pagesOf(client, { service, day, after })) {
+      const old = page.filter(({ cursor }) => cursor < end);
+      const needPurge = await Promise.all(old.map((entry) => needsPurge(service, entry)));
+      found.push(...old.filter((_, index) => needPurge[index]));
+      if (found.length >= rowsMax || old.length < page.length)
+        return { entries: found.slice(0, rowsMax), isWholeDay: false };
+    }
+    return { entries: found, isWholeDay: true };
+  };
+  const dropDay = async (service: string, day: number) => {
+    await client.write(ASSIGNMENT_STATEMENTS.dropLeftData, { service, day, written_at: client.timestamp() });
+    await client.write(ASSIGNMENT_STATEMENTS.dropLeftDay, { service, day, written_at: client.timestamp() });
+  };
+
+  return {
+    leftData: async (service, { leftBefore, after = '', rowsMax }) => {
+      const { nodes } = await nodesOf(service);
+      const end = cursorAt(leftBefore);
+      const firstDay = after === '' ? 0 : dayOf(after);
+      const data: LeftData[] = [];
+      for (const day of await daysOf(client, { service, firstDay })) {
+        const query = { day, after, end, rowsMax: rowsMax - data.length };
+        const { entries, isWholeDay } = await leftOnDay(service, query);
+        for (const entry of entries) {
+          const storageNode = nodes.find(({ node }) => node === entry.node);
+          data.push({ ...entry, node: storageNode?.node, isNodeDown: storageNode?.down === true });
+        }
+        if (!isWholeDay) break;
+        const isClosed = day > firstDay && day < dayOf(cursorAt(now())) - DAYS_OPEN;
+        if (isClosed && entries.length === 0) await dropDay(service, day);
+      }
+      return data;
+    },
+
+    forgetData: async (service, { uid, cursor }) => {
+      const [row] = await client.read(ASSIGNMENT_STATEMENTS.readLeft, { service, day: dayOf(cursor), cursor });
+      if (row === undefined) return;
+      const keys = userKeys(service, { node: textOf(row, 'node'), uid });
+      await client.write(ASSIGNMENT_STATEMENTS.dropNodeUser, { ...keys, written_at: client.timestamp() });
+    },
+  };
+}
+
+/** Counts the former users with unpurged data on each node, using local reads. */
+export async function countLeft(client: Client, service: string): Promise<ReadonlyMap<string, number>> {
+  const counts = new Map<string, number>();
+  // Two concurrent changes of a user queue the same uid twice.
+  const seen = new Set<number>();
+  const count = async ({ email, uid, node }: LeftEntry) => {
+    if (seen.has(uid)) return;
+    seen.add(uid);
+    const [[known], [row]] = await Promise.all([
+      client.read(ASSIGNMENT_STATEMENTS.readNodeUser, userKeys(service, { node, uid })),
+      client.read(ASSIGNMENT_STATEMENTS.readAssignment, { service, email }),
+    ]);
+    if (known !== undefined && hasLeft(storedAssignment(row), uid)) counts.set(node, (counts.get(node) ?? 0) + 1);
+  };
+  for (const day of await daysOf(client, { service, firstDay: 0 }))
+    for await (const page of pagesOf(client, { service, day, after: '' })) await Promise.all(page.map(count));
+  return counts;
+}
+
+/** Returns all entries without paging, including those already purged. */
+export async function allLeftEntries(client: Client, service: string): Promise<readonly LeftEntry[]> {
+  const entries: LeftEntry[] = [];
+  for (const day of await daysOf(client, { service, firstDay: 0 }))
+    for await (const page of pagesOf(client, { service, day, after: '' })) entries.push(...page);
+  return entries;
+}
+
+/** Lists the days that have entries, oldest first. */
+async function daysOf(
+  client: Client,
+  { service, firstDay }: { readonly service: string; readonly firstDay: number },
+): Promise<readonly number[]> {
+  const rows = await client.read(ASSIGNMENT_STATEMENTS.readLeftDays, { service, day: firstDay, rows_max: DAYS_MAX });
+  return rows.map((row) => numberOf(row, 'day'));
+}
+
+/** Yields the entries of a day, one page at a time. */
+async function* pagesOf(
+  client: Client,
+  { service, day, after }: { readonly service: string; readonly day: number; readonly after: string },
+): AsyncGenerator<readonly LeftEntry[]> {
+  let entries: readonly LeftEntry[] = [];
+  do {
+    const query = { service, day, after: entries.at(-1)?.cursor ?? after, rows_max: PAGE_SIZE };
+    entries = (await client.read(ASSIGNMENT_STATEMENTS.readLeftData, query)).map(leftRecord);
+    yield entries;
+  } while (entries.length === PAGE_SIZE);
+}
+
+function userKeys(service: string, { node, uid }: Pick<LeftEntry, 'node' | 'uid'>): NamedValues {
+  return { service, node, bucket: bucketOf(uid), uid };
+}

@@ -1,0 +1,122 @@
+/**
+ * Renames users and storage nodes on Cassandra when a server's host name changes. Each operation spans several
+ * partitions, so it copies first and deletes last, and can be rerun after an interruption. `node_users` determines
+ * which address of a user is authoritative.
+ */
+
+import type { AssignmentStore } from '../../assignment-ports.ts';
+import { StoreUnavailable } from '../../errors.ts';
+import { numberOf, textOf } from '../columns.ts';
+import { leftValues } from './columns.ts';
+import { allLeftEntries, type LeftEntry } from './left-data-operations.ts';
+import { scanNodeUsers } from './node-operations.ts';
+import { ASSIGNMENT_STATEMENTS } from './statements.ts';
+import { bucketOf, changeAssignment, dayOf, readAssignment, replaceAssignment } from './user-change.ts';
+import type { AssignmentContext } from './user-operations.ts';
+
+type MoveSteps = Pick<AssignmentStore, 'usersOf' | 'renameUsers' | 'moveNodeUsers'>;
+
+interface DirectoryEntry {
+  readonly node: string;
+  readonly uid: number;
+  readonly email: string;
+}
+
+export function createMoveOperations(context: AssignmentContext): MoveSteps {
+  const { client, nodesOf } = context;
+  const entriesOf = async (service: string, node: string): Promise<readonly DirectoryEntry[]> => {
+    const entries: DirectoryEntry[] = [];
+    for await (const row of scanNodeUsers(client, { service, node }))
+      entries.push({ node, uid: numberOf(row, 'uid'), email: textOf(row, 'email') });
+    return entries;
+  };
+  return {
+    usersOf: async (service) => {
+      const users = new Set<string>();
+      for (const { node } of (await nodesOf(service)).nodes)
+        for (const { uid, email } of await entriesOf(service, node))
+          if ((await readAssignment(context, { service, email }))?.uid === uid) users.add(email);
+      return [...users];
+    },
+
+    renameUsers: async (service, renames) => {
+      const left = Map.groupBy(await allLeftEntries(client, service), ({ email }) => email);
+      for (const { from, to } of renames) {
+        const entries = left.get(from) ?? [];
+        await renameUser(context, service, { from, to, entries });
+        left.delete(from);
+        left.set(to, entries);
+      }
+    },
+
+    moveNodeUsers: async (service, { from, to }) => {
+      const { nodes } = await nodesOf(service);
+      const [source, target] = [from, to].map((address) => nodes.find(({ node }) => node === address));
+      if (source === undefined || target === undefined) return 'unknown-node';
+      const entries = await entriesOf(service, from);
+      for (const { uid, email } of entries) {
+        await writeEntry(context, service, { node: to, uid, email });
+        await changeAssignment(context, { service, email }, (stored) => {
+          if (stored.uid !== uid || stored.node !== from) return undefined;
+          const isUnassigned = stored.isUnassigned || stored.placedAt <= source.revokedAt;
+          // An earlier revocation of the target node must not apply to the moved users.
+          return { ...stored, node: to, isUnassigned, placedAt: Math.max(stored.placedAt, target.revokedAt + 1) };
+        });
+      }
+      for (const entry of await allLeftEntries(client, service))
+        if (entry.node === from) await writeLeft(context, service, { ...entry, node: to });
+      for (const { uid } of entries) {
+        const keys = { service, node: from, bucket: bucketOf(uid), uid };
+        await client.write(ASSIGNMENT_STATEMENTS.dropNodeUser, { ...keys, written_at: client.timestamp() });
+      }
+      return 'moved';
+    },
+  };
+}
+
+async function renameUser(
+  context: AssignmentContext,
+  service: string,
+  { from, to, entries }: { readonly from: string; readonly to: string; readonly entries: readonly LeftEntry[] },
+): Promise<void> {
+  const { client } = context;
+  const stored = await readAssignment(context, { service, email: from });
+  if (stored === undefined) return;
+  const target = { service, email: to };
+  const occupant = await readAssignment(context, target);
+  // A row that `node_users` does not list under this address is left from an interrupted rename, so overwrite it.
+  if (occupant !== undefined && (await listedAddress(context, service, occupant)) === to)
+    throw new Error(`${from} cannot be renamed: there is already a user ${to}`);
+  const next = { ...stored, changeId: context.newId() };
+  if (!(await replaceAssignment(context, target, { seenId: occupant?.changeId ?? '', next })))
+    throw new StoreUnavailable(`${to} changed while ${from} was being renamed: try again`);
+  for (const entry of entries) await writeLeft(context, service, { ...entry, email: to });
+  if ((await listedAddress(context, service, stored)) !== undefined)
+    await writeEntry(context, service, { ...stored, email: to });
+  const seen = { service, email: from, seen_change_id: stored.changeId };
+  await client.decide(ASSIGNMENT_STATEMENTS.dropAssignment, seen, 'world');
+}
+
+/** Returns the address that `node_users` has for a uid; undefined once its data is purged. */
+async function listedAddress(
+  { client }: AssignmentContext,
+  service: string,
+  { node, uid }: Pick<DirectoryEntry, 'node' | 'uid'>,
+): Promise<string | undefined> {
+  const [row] = await client.read(ASSIGNMENT_STATEMENTS.readNodeUser, { service, node, bucket: bucketOf(uid), uid });
+  return row && textOf(row, 'email');
+}
+
+async function writeEntry(
+  { client }: AssignmentContext,
+  service: string,
+  { node, uid, email }: DirectoryEntry,
+): Promise<void> {
+  const values = { service, node, bucket: bucketOf(uid), uid, email };
+  await client.write(ASSIGNMENT_STATEMENTS.writeNodeUser, { ...values, written_at: client.timestamp() });
+}
+
+async function writeLeft({ client }: AssignmentContext, service: string, entry: LeftEntry): Promise<void> {
+  const values = { service, day: dayOf(entry.cursor), ...leftValues(entry) };
+  await client.write(ASSIGNMENT_STATEMENTS.writeLeftData, { ...values, written_at: client.timestamp() });
+}

@@ -1,0 +1,124 @@
+/**
+ * Shared helpers for Cassandra store operations: deadlines, compare-and-swap, and the writes that must follow an LWT.
+ */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { StoreUnavailable } from '../errors.ts';
+import type { Requester } from '../ports.ts';
+import type { CassandraClient, NamedValues } from './client.ts';
+import { textOf } from './columns.ts';
+import type { Confirmations } from './confirmation.ts';
+import { executeLwt, type Lwt, type LwtOutcome } from './lwt.ts';
+
+export interface StoreContext {
+  readonly client: CassandraClient;
+  readonly confirmations: Confirmations;
+  /** The region of the counters and events. */
+  readonly region: string;
+  /** ms since the epoch */
+  readonly now: () => number;
+  /** Generates the uuid by which a writer recognizes its own change. */
+  readonly newId: () => string;
+  readonly sessionIdleMs: number;
+  /** Time budget of an operation. No attempt starts after it. */
+  readonly stepMsMax: number;
+}
+
+/** Maximum random backoff between attempts, so that competing writers do not collide again. */
+const MAX_BACKOFF_MS = 50;
+
+export function deadlineOf({ now, stepMsMax }: Pick<StoreContext, 'now' | 'stepMsMax'>): number {
+  return now() + stepMsMax;
+}
+
+export function runLwt(context: StoreContext, lwt: Lwt, deadline: number): Promise<LwtOutcome> {
+  return executeLwt(lwt, { client: context.client, now: context.now, deadline });
+}
+
+/**
+ * Retries the writes that must follow an LWT until they succeed or the deadline passes. They must have fixed
+ * timestamps.
+ * @throws StoreUnavailable with `outcomeUnknown`, because the LWT itself was applied.
+ */
+export async function retryUntilDone(
+  { now }: Pick<StoreContext, 'now'>,
+  follow: () => Promise<void>,
+  deadline: number,
+): Promise<void> {
+  for (;;) {
+    try {
+      return await follow();
+    } catch (error) {
+      if (!(error instanceof StoreUnavailable)) throw error;
+      if (now() >= deadline) throw asOutcomeUnknown(error);
+    }
+    await pause();
+  }
+}
+
+/**
+ * Awaits the remainder of an operation that has already written something, and marks any failure as `outcomeUnknown`.
+ */
+export async function afterPartialWrite<Value>(rest: Promise<Value>): Promise<Value> {
+  try {
+    return await rest;
+  } catch (error) {
+    throw error instanceof StoreUnavailable ? asOutcomeUnknown(error) : error;
+  }
+}
+
+/** Classifies a row by the id of its last change: our change, the change that we read, or a change by another writer. */
+export function classifyByChange({ seenId, changeId }: Pick<Swap, 'seenId' | 'changeId'>): Lwt['classify'] {
+  return (row) => {
+    const id = textOf(row, 'change_id');
+    if (id === changeId) return 'mine';
+    return id === seenId ? 'as-seen' : 'moved';
+  };
+}
+
+/** A compare-and-swap of a whole row. */
+export interface Swap {
+  readonly scope: Lwt['scope'];
+  /** `create` and `change` write `change_id`, and `change` compares `seen_change_id`. */
+  readonly statements: { readonly read: string; readonly create: string; readonly change: string };
+  readonly keys: NamedValues;
+  readonly values: NamedValues;
+  /** The `change_id` that was read; empty if there was no row. */
+  readonly seenId: string;
+  readonly changeId: string;
+}
+
+/** @returns true if the swap was applied, false if a concurrent change won. */
+export async function swapRow(
+  context: StoreContext,
+  { scope, statements, keys, values, seenId, changeId }: Swap,
+  deadline: number = deadlineOf(context),
+): Promise<boolean> {
+  const written = { ...values, ...keys, change_id: changeId };
+  const lwt: Lwt = {
+    scope,
+    change:
+      seenId === ''
+        ? { cql: statements.create, values: written }
+        : { cql: statements.change, values: { ...written, seen_change_id: seenId } },
+    readBack: { cql: statements.read, values: keys },
+    classify: classifyByChange({ seenId, changeId }),
+  };
+  return (await runLwt(context, lwt, deadline)).outcome === 'done';
+}
+
+function asOutcomeUnknown(cause: StoreUnavailable): StoreUnavailable {
+  return cause.outcomeUnknown ? cause : new StoreUnavailable(cause.message, { cause, outcomeUnknown: true });
+}
+
+export function pause(): Promise<void> {
+  return sleep(Math.random() * MAX_BACKOFF_MS);
+}
+
+/**
+ * Returns a requester for operations without a client address. It is keyed by the target's id, so that confirmation
+ * reads are limited per account or user.
+ */
+export function requesterFor(id: string): Requester {
+  return { clientAddress: id };
+}

@@ -1,0 +1,147 @@
+/** Session operations on Cassandra. They use plain writes, which is safe because no write ever clears `dead_at`. */
+
+import type { AccountStore } from '../ports.ts';
+import type { SessionRecord } from '../records.ts';
+import { readRow } from './claims.ts';
+import type { CassandraClient, Row } from './client.ts';
+import { DEVICE, liveDeviceRecord, numberOf, sessionRecord, sessionValues, textOf } from './columns.ts';
+import { deleteMessages } from './device-command-operations.ts';
+import type { EventFeed } from './events.ts';
+import { REVOCATION_SECONDS, SESSION_SECONDS } from './lifetimes.ts';
+import { namesOf } from './mapping.ts';
+import { afterPartialWrite, deadlineOf, retryUntilDone, type StoreContext } from './operation.ts';
+import type { FoundSession } from './session-device.ts';
+import { STATEMENTS } from './statements.ts';
+
+type SessionOperations = Pick<AccountStore, 'createSession' | 'countSessions' | 'touchSession' | 'killSession'>;
+
+export function createSessionOperations(context: StoreContext, feed: EventFeed): SessionOperations {
+  const { client } = context;
+  return {
+    createSession: async (session, { normalizedEmail, events }) => {
+      const deadline = deadlineOf(context);
+      const values = sessionValues({ ...session, normalizedEmail });
+      await Promise.all([
+        client.write(STATEMENTS.writeSession, { ...values, written_at: client.timestamp(), seconds: SESSION_SECONDS }),
+        addToList(client, session),
+      ]);
+      if (events.length > 0) await retryUntilDone(context, feed.prepare(events), deadline);
+    },
+
+    countSessions: async ({ uid }) => (await client.read(STATEMENTS.readAccountSessions, { uid })).length,
+
+    touchSession: async (storedId, use) => {
+      const row = await readRow(client, STATEMENTS.readSessionWithTimes, { stored_id: storedId });
+      const session = sessionRecord(row);
+      if (session === undefined || session.deadAt !== null || session.lastAccessAt > use.lastAccessAt) return;
+      const values = sessionValues({ ...session, ...use });
+      const writtenAt = client.timestamp(numberOf(row, 'used_written_at'));
+      await Promise.all([
+        client.write(STATEMENTS.writeSession, { ...values, written_at: writtenAt, seconds: SESSION_SECONDS }),
+        addToList(client, session),
+        session.deviceId === null ? undefined : renewDeviceTtl(client, session, row),
+      ]);
+    },
+
+    killSession: async (storedId, { deadAt }) => {
+      const session = sessionRecord(await readRow(client, STATEMENTS.readSession, { stored_id: storedId }));
+      if (session !== undefined && session.deadAt !== null) return;
+      await markSessionDead(client, storedId, deadAt);
+      if (session === undefined) return;
+      await afterPartialWrite(killDeviceOf(client, session, deadAt));
+      await afterPartialWrite(removeFromList(client, session));
+    },
+  };
+}
+
+/** Adds a session to its account's list. */
+function addToList(client: CassandraClient, { uid, createdAt, storedId }: SessionRecord): Promise<void> {
+  const row = { uid, created_at: createdAt, stored_id: storedId, written: true };
+  return client.write(STATEMENTS.writeAccountSession, {
+    ...row,
+    written_at: client.timestamp(),
+    seconds: SESSION_SECONDS,
+  });
+}
+
+/** Removes a revoked session from its account's list. */
+export function removeFromList(
+  client: CassandraClient,
+  { uid, createdAt, storedId }: Pick<SessionRecord, 'uid' | 'createdAt' | 'storedId'>,
+): Promise<void> {
+  const key = { uid, created_at: createdAt, stored_id: storedId };
+  return client.write(STATEMENTS.forgetAccountSession, { ...key, written_at: client.timestamp() });
+}
+
+/** Destroys a session's device, unless the device has since moved to another session. */
+async function killDeviceOf(
+  client: CassandraClient,
+  { storedId, uid, deviceId }: SessionRecord,
+  deadAt: number,
+): Promise<void> {
+  const key = { uid, id: deviceId ?? '' };
+  const device = liveDeviceRecord(await readRow(client, STATEMENTS.readDevice, key));
+  if (device?.sessionStoredId !== storedId) return;
+  await markDeviceDead(client, device, deadAt);
+  // Write, then read: a concurrent writer may have moved the device without seeing that it was destroyed.
+  const movedTo = textOf(await readRow(client, STATEMENTS.readDevice, key), 'session_stored_id');
+  if (movedTo === '' || movedTo === storedId) return;
+  const row = await readRow(client, STATEMENTS.readSessionWithTimes, { stored_id: movedTo });
+  await setDeviceOfSession(client, { storedId: movedTo, pointedAt: numberOf(row, 'device_written_at') }, '');
+}
+
+/**
+ * Renews the TTL of a session's device and `device_id`. Each cell is rewritten with its original timestamp: on a tie
+ * the later expiry wins, and newer writes are not overwritten.
+ */
+async function renewDeviceTtl(
+  client: CassandraClient,
+  { uid, storedId, deviceId }: SessionRecord,
+  row: Row | undefined,
+): Promise<void> {
+  const pointedAt = numberOf(row, 'device_written_at');
+  const seconds = SESSION_SECONDS;
+  const pointer = { stored_id: storedId, device_id: deviceId };
+  await client.write(STATEMENTS.pointSession, { ...pointer, written_at: pointedAt, seconds });
+  const key = { uid, id: deviceId ?? '' };
+  const device = await readRow(client, STATEMENTS.readDevice, key);
+  if (device === undefined || liveDeviceRecord(device) === undefined) return;
+  const all = namesOf(DEVICE);
+  const written = all.filter((name) => device[name] !== null);
+  for (const [writtenAt, names] of Map.groupBy(written, (name) => device[`${name}_written_at`])) {
+    const values = Object.fromEntries(all.map((name) => [name, names.includes(name) ? device[name] : undefined]));
+    await client.write(STATEMENTS.writeDevice, { ...key, ...values, written_at: writtenAt, seconds });
+  }
+}
+
+/** Sets a session's `device_id`; an empty id detaches it. @returns the write timestamp, for use as `pointedAt`. */
+export async function setDeviceOfSession(
+  client: CassandraClient,
+  { storedId, pointedAt }: Pick<FoundSession, 'storedId' | 'pointedAt'>,
+  deviceId: string,
+): Promise<number> {
+  const writtenAt = client.timestamp(pointedAt);
+  const pointer = { stored_id: storedId, device_id: deviceId };
+  await client.write(STATEMENTS.pointSession, { ...pointer, written_at: writtenAt, seconds: SESSION_SECONDS });
+  return writtenAt;
+}
+
+export function markSessionDead(client: CassandraClient, storedId: string, deadAt: number): Promise<void> {
+  const marker = { stored_id: storedId, dead_at: deadAt };
+  return client.write(STATEMENTS.killSession, {
+    ...marker,
+    written_at: client.timestamp(),
+    seconds: REVOCATION_SECONDS,
+  });
+}
+
+/** Also deletes the device's queued messages. */
+export async function markDeviceDead(
+  client: CassandraClient,
+  { uid, id }: { uid: string; id: string },
+  deadAt: number,
+): Promise<void> {
+  const marker = { uid, id, dead_at: deadAt };
+  await client.write(STATEMENTS.killDevice, { ...marker, written_at: client.timestamp(), seconds: REVOCATION_SECONDS });
+  await deleteMessages(client, { uid, id });
+}

@@ -1,0 +1,124 @@
+/** One-time token operations on Cassandra. An LWT at LOCAL_SERIAL ensures that a token is used once per region. */
+
+import { liveOneTimeToken } from '../live-tokens.ts';
+import type { AccountReader, AccountStore } from '../ports.ts';
+import { isReplacedByNext, type OneTimeTokenKind, type OneTimeTokenRecord } from '../records.ts';
+import { readRow } from './claims.ts';
+import type { Row } from './client.ts';
+import { membersOf, numberOf, oneTimeTokenValues, textOf } from './columns.ts';
+import { oneTimeTokenSeconds } from './lifetimes.ts';
+import type { ChangeState, Lwt, Statement } from './lwt.ts';
+import { afterPartialWrite, deadlineOf, requesterFor, runLwt, type StoreContext } from './operation.ts';
+import { STATEMENTS } from './statements.ts';
+
+type TokenOperations = Pick<AccountStore, 'createOneTimeToken' | 'takeOneTimeToken' | 'spendTry'>;
+type TokenReader = Pick<AccountReader, 'oneTimeTokenWithAccount'>;
+
+/** The only kind with a limited number of tries. */
+const FORGOT_TOKEN = 'passwordForgotToken';
+
+export function createTokenOperations(context: StoreContext, reader: TokenReader): TokenOperations {
+  const secondsOf = (kind: OneTimeTokenKind) => oneTimeTokenSeconds(kind, { idleMs: context.sessionIdleMs });
+  return {
+    createOneTimeToken: async (token, { normalizedEmail }) => {
+      const seconds = secondsOf(token.kind);
+      if (isReplacedByNext(token.kind)) await markNewest(context, token, seconds);
+      const { storedId, sealedHawkKey } = token;
+      const classify = (row: Row | undefined): ChangeState => {
+        if (row === undefined) return 'as-seen';
+        return textOf(row, 'sealed_hawk_key') === sealedHawkKey ? 'mine' : 'moved';
+      };
+      const change = {
+        cql: STATEMENTS.createToken,
+        values: { ...oneTimeTokenValues({ ...token, normalizedEmail }), seconds },
+      };
+      const created = await afterPartialWrite(
+        runLwt(context, tokenLwt(storedId, { change, classify }), deadlineOf(context)),
+      );
+      if (created.outcome === 'moved') throw new RangeError(`a ${token.kind} must have a unique id, got ${storedId}`);
+    },
+
+    takeOneTimeToken: async (kind, storedId, { deadAt }) => {
+      const token = await findLiveToken(reader, kind, storedId);
+      if (token === undefined) return false;
+      const takenBy = context.newId();
+      const classify = (row: Row | undefined): ChangeState => {
+        if (textOf(row, 'taken_by') === takenBy) return 'mine';
+        return row !== undefined && row['dead_at'] === null ? 'as-seen' : 'moved';
+      };
+      const values = { stored_id: storedId, kind, dead_at: deadAt, taken_by: takenBy, seconds: secondsOf(kind) };
+      const change = { cql: STATEMENTS.takeToken, values };
+      const again = rewriteDeadAt(storedId, { seconds: secondsOf(kind), deadAt });
+      const taken = await runLwt(context, tokenLwt(storedId, { change, classify, again }), deadlineOf(context));
+      return taken.outcome === 'done';
+    },
+
+    spendTry: async (storedId) => {
+      let token = await findLiveToken(reader, FORGOT_TOKEN, storedId);
+      const deadline = deadlineOf(context);
+      // Each conflict means that a concurrent guess spent a try, so the loop is bounded.
+      while (token !== undefined && token.triesLeft > 0) {
+        const { triesLeft: seen } = token;
+        const spent = await runLwt(context, spendTryLwt(context, token, secondsOf(FORGOT_TOKEN)), deadline);
+        if (spent.outcome === 'done') return { triesLeft: seen - 1 };
+        const isAlive = spent.row !== undefined && spent.row['dead_at'] === null;
+        token = isAlive ? { ...token, triesLeft: numberOf(spent.row, 'tries_left') } : undefined;
+      }
+      return token && { triesLeft: 0 };
+    },
+  };
+}
+
+/** Finds a valid token, ignoring its age. Commands check expiry. */
+async function findLiveToken(
+  reader: TokenReader,
+  kind: OneTimeTokenKind,
+  storedId: string,
+): Promise<OneTimeTokenRecord | undefined> {
+  const found = await reader.oneTimeTokenWithAccount(kind, storedId, requesterFor(storedId));
+  return liveOneTimeToken(found, { now: found?.token.createdAt ?? 0 })?.token;
+}
+
+/**
+ * Points `newest_tokens` at a token. This is written before the token itself; otherwise two tokens could be valid at
+ * once.
+ */
+async function markNewest(
+  { client }: StoreContext,
+  { uid, kind, storedId, createdAt }: OneTimeTokenRecord,
+  seconds: number,
+): Promise<void> {
+  const row = await readRow(client, STATEMENTS.readNewest, { uid, kind });
+  const pointer = { uid, kind, stored_id: storedId, created_at: createdAt };
+  const writtenAt = client.timestamp(numberOf(row, 'written_at'));
+  await client.write(STATEMENTS.writeNewest, { ...pointer, written_at: writtenAt, seconds });
+}
+
+/** Builds the LWT that spends one try. */
+function spendTryLwt({ newId }: StoreContext, { storedId, triesLeft: seen }: OneTimeTokenRecord, seconds: number): Lwt {
+  const spentBy = newId();
+  const values = {
+    stored_id: storedId,
+    kind: FORGOT_TOKEN,
+    tries_left: seen - 1,
+    seen_tries_left: seen,
+    spent_by: [spentBy],
+    seconds,
+  };
+  const classify = (row: Row | undefined): ChangeState => {
+    // `spent_by` is a set, so that later guesses do not hide this one.
+    if (membersOf(row, 'spent_by').includes(spentBy)) return 'mine';
+    const isUnchanged = row !== undefined && row['dead_at'] === null && numberOf(row, 'tries_left') === seen;
+    return isUnchanged ? 'as-seen' : 'moved';
+  };
+  return tokenLwt(storedId, { change: { cql: STATEMENTS.spendTry, values }, classify });
+}
+
+/** Rewrites a token's `dead_at`, so that it replicates to the other region. */
+function rewriteDeadAt(storedId: string, { seconds, deadAt }: { seconds: number; deadAt: number }): Statement {
+  return { cql: STATEMENTS.endTokenAgain, values: { stored_id: storedId, dead_at: deadAt, seconds } };
+}
+
+function tokenLwt(storedId: string, lwt: Pick<Lwt, 'change' | 'classify' | 'again'>): Lwt {
+  return { scope: 'region', readBack: { cql: STATEMENTS.readToken, values: { stored_id: storedId } }, ...lwt };
+}

@@ -1,0 +1,114 @@
+/** Session and one-time token operations in a SQL store. */
+
+import type { AccountStore } from '../ports.ts';
+import { isReplacedByNext } from '../records.ts';
+import { deleteDevice } from './device-operations.ts';
+import { appendEvents } from './events.ts';
+import type { SqlStoreContext } from './store.ts';
+import { createTransactionRunner, withStoreErrors } from './unavailable.ts';
+
+type TokenOperations = Pick<
+  AccountStore,
+  | 'createSession'
+  | 'countSessions'
+  | 'touchSession'
+  | 'killSession'
+  | 'createOneTimeToken'
+  | 'takeOneTimeToken'
+  | 'spendTry'
+>;
+
+export function createTokenOperations(context: SqlStoreContext): TokenOperations {
+  const { database } = context.connection;
+  const inTransaction = createTransactionRunner(database);
+  return {
+    createSession: (session, { events }) =>
+      inTransaction(async (transaction) => {
+        await transaction.insertInto('sessions').values(session).execute();
+        await appendEvents(transaction, context, events);
+      }),
+
+    countSessions: ({ uid }) =>
+      withStoreErrors(async () => {
+        const { count } = await database
+          .selectFrom('sessions')
+          .select(({ fn }) => fn.countAll<number>().as('count'))
+          .where('uid', '=', uid)
+          .where('deadAt', 'is', null)
+          .executeTakeFirstOrThrow();
+        return count;
+      }),
+
+    touchSession: (storedId, use) =>
+      withStoreErrors(async () => {
+        await database
+          .updateTable('sessions')
+          .set(use)
+          .where('storedId', '=', storedId)
+          .where('deadAt', 'is', null)
+          .where('lastAccessAt', '<=', use.lastAccessAt)
+          .execute();
+      }),
+
+    killSession: (storedId, { deadAt }) =>
+      inTransaction(async (transaction) => {
+        await transaction
+          .updateTable('sessions')
+          .set({ deadAt })
+          .where('storedId', '=', storedId)
+          .where('deadAt', 'is', null)
+          .execute();
+        const device = await transaction
+          .selectFrom('devices')
+          .select(['uid', 'id'])
+          .where('sessionStoredId', '=', storedId)
+          .executeTakeFirst();
+        if (device !== undefined) await deleteDevice(transaction, device);
+      }),
+
+    createOneTimeToken: (token) =>
+      inTransaction(async (transaction) => {
+        if (isReplacedByNext(token.kind)) {
+          await transaction
+            .updateTable('oneTimeTokens')
+            .set({ deadAt: token.createdAt })
+            .where('uid', '=', token.uid)
+            .where('kind', '=', token.kind)
+            .where('deadAt', 'is', null)
+            .execute();
+        }
+        await transaction.insertInto('oneTimeTokens').values(token).execute();
+      }),
+
+    takeOneTimeToken: (kind, storedId, { deadAt }) =>
+      withStoreErrors(async () => {
+        const { numUpdatedRows } = await database
+          .updateTable('oneTimeTokens')
+          .set({ deadAt })
+          .where('storedId', '=', storedId)
+          .where('kind', '=', kind)
+          .where('deadAt', 'is', null)
+          .executeTakeFirst();
+        return numUpdatedRows === 1n;
+      }),
+
+    spendTry: (storedId) =>
+      inTransaction(async (transaction) => {
+        // Decrement in SQL, so that two concurrent guesses cannot count as one.
+        await transaction
+          .updateTable('oneTimeTokens')
+          .set(({ eb }) => ({ triesLeft: eb('triesLeft', '-', 1) }))
+          .where('storedId', '=', storedId)
+          .where('deadAt', 'is', null)
+          .where('triesLeft', '>', 0)
+          .execute();
+        return transaction
+          .selectFrom('oneTimeTokens')
+          .select('triesLeft')
+          .where('storedId', '=', storedId)
+          .where('kind', '=', 'passwordForgotToken')
+          .where('deadAt', 'is', null)
+          .executeTakeFirst();
+      }),
+  };
+}

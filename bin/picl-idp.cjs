@@ -1,0 +1,68 @@
+#!/usr/bin/env node
+/**
+ * The npm `bin` entry for `picl-idp`. Runs on any Node version and switches to the bundled Node if necessary. Node does
+ * not strip TypeScript types under `node_modules`, so this file does that when installed as a dependency.
+ */
+
+const { readFileSync } = require('node:fs');
+const modules = require('node:module');
+const { dirname, join, sep } = require('node:path');
+const { fileURLToPath, pathToFileURL } = require('node:url');
+
+const NODE_MAJOR = 24;
+const root = dirname(__dirname);
+
+const newer = Number(process.versions.node.split('.')[0]) < NODE_MAJOR ? findNewerNode() : undefined;
+if (newer === undefined) runHere();
+else runOn(newer);
+
+/** Finds the bundled Node, which is on the PATH under npx but not when this file is run directly. */
+function findNewerNode() {
+  try {
+    return require.resolve(`node-${process.platform}-${process.arch}/bin/node`);
+  } catch {
+    return undefined;
+  }
+}
+
+function runOn(node) {
+  const { spawn } = require('node:child_process');
+  const { constants } = require('node:os');
+  const { isatty } = require('node:tty');
+  const child = spawn(node, [__filename, ...process.argv.slice(2)], { stdio: 'inherit' });
+  for (const signal of ['SIGTERM', 'SIGHUP']) process.on(signal, () => child.kill(signal));
+  // A terminal sends SIGINT to both processes, and a second signal would interrupt a graceful shutdown. Forward it only
+  // without a TTY.
+  process.on('SIGINT', () => void (isatty(0) || child.kill('SIGINT')));
+  // The bundled Node cannot run on this system, so print the required version.
+  child.on('error', () => require('../cli/node-version.cjs'));
+  child.on('exit', (code, signal) => process.exit(code ?? 128 + constants.signals[signal]));
+}
+
+function runHere() {
+  require('../cli/node-version.cjs');
+  withoutExperimentalWarnings();
+  if (__dirname.split(sep).includes('node_modules')) registerTypeStripping();
+  // Cache the type-stripped code between runs.
+  else modules.enableCompileCache(join(root, '.cache/node'));
+  import('../cli/picl-idp.ts');
+}
+
+/** Suppresses ExperimentalWarning. The project uses those features deliberately, on a pinned Node version. */
+function withoutExperimentalWarnings() {
+  const { emitWarning } = process;
+  process.emitWarning = (warning, ...rest) => {
+    if (rest[0] !== 'ExperimentalWarning') emitWarning.call(process, warning, ...rest);
+  };
+}
+
+function registerTypeStripping() {
+  const sources = pathToFileURL(root + sep).href;
+  modules.registerHooks({
+    load: (url, context, nextLoad) => {
+      if (!url.startsWith(sources) || !url.endsWith('.ts')) return nextLoad(url, context);
+      const source = modules.stripTypeScriptTypes(readFileSync(fileURLToPath(url), 'utf8'));
+      return { format: 'module', source, shortCircuit: true };
+    },
+  });
+}

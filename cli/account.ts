@@ -1,0 +1,28 @@
+/** Verifies that the AWS credentials belong to the environment's account before a command uses them. */
+
+import { bounded, using } from '../app/cli/aws.ts';
+
+/** The credentials are missing, invalid or for another account. */
+export class WrongAccount extends Error {
+  override readonly name = 'WrongAccount';
+}
+
+interface AccountAndRegion {
+  readonly account: string;
+  /** The region of the STS endpoint to call. */
+  readonly region: string;
+}
+
+/** @throws WrongAccount when the credentials of this process do not belong to the account. */
+export async function requireAccount({ account, region }: AccountAndRegion): Promise<void> {
+  const { GetCallerIdentityCommand, STSClient } = (await import('@aws-sdk/client-sts')).default;
+  await using(new STSClient({ region }), async (client) => {
+    const identity = await client.send(new GetCallerIdentityCommand(), bounded()).catch((cause: unknown) => {
+      throw new WrongAccount(`credentials: missing or rejected by AWS, expected account ${account}`, { cause });
+    });
+    const { Account: got } = identity;
+    if (got !== account) {
+      throw new WrongAccount(`credentials: got account ${got}, expected account ${account}`);
+    }
+  });
+}

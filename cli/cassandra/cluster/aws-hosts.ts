@@ -1,0 +1,180 @@
+/**
+ * Manages Cassandra instances on AWS. Auto Scaling starts and replaces them, and SSM Run Command runs node commands
+ * without an open port.
+ */
+
+import type { AutoScalingGroup } from '@aws-sdk/client-auto-scaling';
+import type * as z from 'zod';
+import { type ClusterHosts, CommandUnknown, type NodeInstance } from '../../../app/cassandra/admin/cluster-hosts.ts';
+import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
+import type { Clock } from '../../../app/cassandra/admin/gate.ts';
+import {
+  NODE_COMMANDS,
+  type NodeCommandName,
+  type NodeResult,
+  readParameters,
+} from '../../../app/cassandra/node/commands/table.ts';
+import { admissionResult } from '../../../app/cassandra/node/configuration/admit.ts';
+import { bounded, failed, using } from '../../../app/cli/aws.ts';
+import { stackName } from '../../../lib/names.ts';
+import type { Environment } from '../../../regions/schema.ts';
+import { CommandFailed, runCommand } from '../../run-command.ts';
+import { systemClock } from '../../this-process.ts';
+import { prepareNextVolume, retireNodeVolumes, switchToNextVolume } from './aws-volumes.ts';
+
+/** The sidecar's command line, with the settings file from user data. Its arguments and output contain no secrets. */
+const PROGRAM =
+  '/opt/picl-idp/node/bin/node --disable-warning=ExperimentalWarning --env-file=/etc/picl-idp/ring-node.env /opt/picl-idp/release/cassandra-node.js';
+const OUTPUT_CHARACTERS_MAX = 300;
+/** The sidecar's error for a command that its release lacks. */
+const UNKNOWN_COMMAND = 'error: unknown command';
+
+export function openAwsHosts(environment: Environment, clock: Clock = systemClock): ClusterHosts {
+  return {
+    raise: async (node) => {
+      const { DesiredCapacity: desired = 0, AutoScalingGroupName: name = '' } = await readGroup(environment, node);
+      if (desired === 0) await scaleToOne(node.dataCentre, name);
+    },
+    machine: (node) => findInstance(environment, node),
+    renew: async (node) => {
+      const { id } = await findInstance(environment, node);
+      await terminateInstance(node.dataCentre, id);
+    },
+    prepareVolume: async (node, snapshotId) => {
+      await prepareNextVolume({ environment, node, snapshotId, clock });
+    },
+    newVolume: async (node, snapshotId) => {
+      await switchToNextVolume({ environment, node, snapshotId, clock });
+      // An instance that has the old volume attached must be replaced. The next instance attaches the new volume.
+      for (const { InstanceId: id = '', LifecycleState: state } of (await readGroup(environment, node)).Instances ?? [])
+        if (state?.startsWith('Terminat') !== true) await terminateInstance(node.dataCentre, id);
+    },
+    retire: async (node) => {
+      await scaleToZero(node.dataCentre, (await readGroup(environment, node)).AutoScalingGroupName ?? '');
+      await retireNodeVolumes(environment, node);
+    },
+    admit: async (node, mode) => {
+      const { id: instanceId } = await findInstance(environment, node);
+      try {
+        const text = await runOnInstance(
+          { region: node.dataCentre, instanceId, clock },
+          [PROGRAM, 'admit', ...(mode === undefined ? [] : [mode])].join(' '),
+        );
+        return parseResult(text, { schema: admissionResult, command: 'admit' }).state;
+      } catch (error) {
+        if (error instanceof CommandUnknown) return 'unknown';
+        throw error;
+      }
+    },
+    ask: async (node, command, ...[parameters]) => {
+      const line = commandLine(command, readParameters(command, parameters));
+      const { id: instanceId } = await findInstance(environment, node);
+      const text = await runOnInstance({ region: node.dataCentre, instanceId, clock }, line);
+      return parseResult(text, {
+        schema: NODE_COMMANDS[command].answer as z.ZodType<NodeResult<typeof command>>,
+        command,
+      });
+    },
+    close: async () => undefined,
+  };
+}
+
+async function findInstance(environment: Environment, node: PlannedNode): Promise<NodeInstance> {
+  const { Instances: machines = [], LaunchTemplate: newest } = await readGroup(environment, node);
+  // Report a terminating instance first, because Cassandra may still be running on it.
+  const machine = machines.find(({ LifecycleState: state }) => state !== 'InService') ?? machines[0];
+  if (machine?.InstanceId === undefined) throw new Error('it has no instance yet');
+  const { InstanceId: id, LifecycleState: state, LaunchTemplate: own } = machine;
+  if (state !== 'InService') throw new Error(`instance ${id} is ${state}`);
+  const isCurrent = own?.LaunchTemplateId === newest?.LaunchTemplateId && own?.Version === newest?.Version;
+  return { id, isCurrent };
+}
+
+/** Finds the Auto Scaling group by its Name tag, because CloudFormation generates the group name. */
+async function readGroup(
+  environment: Environment,
+  { name, dataCentre: region }: PlannedNode,
+): Promise<AutoScalingGroup> {
+  const { default: sdk } = await import('@aws-sdk/client-auto-scaling');
+  return using(new sdk.AutoScalingClient({ region }), async (client) => {
+    const tag = { Name: 'tag:Name', Values: [`${environment.name} ${name}`] };
+    const describe = new sdk.DescribeAutoScalingGroupsCommand({ Filters: [tag] });
+    const { AutoScalingGroups: groups = [] } = await client.send(describe, bounded()).catch((cause: unknown) => {
+      throw failed(`cannot describe the Auto Scaling group of ${name} in ${region}`, cause);
+    });
+    // A group has a status only while it is being deleted.
+    const group = groups.find(({ Status: deletion }) => deletion === undefined);
+    if (group !== undefined) return group;
+    const stack = stackName(environment, { name: region }, 'data');
+    throw new Error(`${region} has no Auto Scaling group of ${name}: npx cdk deploy ${stack}`);
+  });
+}
+
+async function scaleToOne(region: string, groupName: string): Promise<void> {
+  const { default: sdk } = await import('@aws-sdk/client-auto-scaling');
+  await using(new sdk.AutoScalingClient({ region }), async (client) => {
+    const raise = new sdk.SetDesiredCapacityCommand({ AutoScalingGroupName: groupName, DesiredCapacity: 1 });
+    await client.send(raise, bounded()).catch((cause: unknown) => {
+      throw failed(`cannot scale up Auto Scaling group ${groupName} in ${region}`, cause);
+    });
+  });
+}
+
+/** Also removes deletion protection, which CloudFormation cannot do once the group is gone from the template. */
+async function scaleToZero(region: string, groupName: string): Promise<void> {
+  const { default: sdk } = await import('@aws-sdk/client-auto-scaling');
+  await using(new sdk.AutoScalingClient({ region }), async (client) => {
+    const lower = new sdk.UpdateAutoScalingGroupCommand({
+      AutoScalingGroupName: groupName,
+      DesiredCapacity: 0,
+      DeletionProtection: 'none',
+    });
+    await client.send(lower, bounded()).catch((cause: unknown) => {
+      throw failed(`cannot scale down Auto Scaling group ${groupName} in ${region}`, cause);
+    });
+  });
+}
+
+/** Terminates the instance so that Auto Scaling replaces it. Cassandra flushes its memtables when its unit stops. */
+async function terminateInstance(region: string, instanceId: string): Promise<void> {
+  const { default: sdk } = await import('@aws-sdk/client-auto-scaling');
+  await using(new sdk.AutoScalingClient({ region }), async (client) => {
+    const end = new sdk.TerminateInstanceInAutoScalingGroupCommand({
+      InstanceId: instanceId,
+      ShouldDecrementDesiredCapacity: false,
+    });
+    await client.send(end, bounded()).catch((cause: unknown) => {
+      throw failed(`cannot terminate instance ${instanceId} in ${region}`, cause);
+    });
+  });
+}
+
+/** Builds the shell command. Escapes `{{`, which SSM would treat as a parameter reference. */
+function commandLine(command: NodeCommandName, parameters: object): string {
+  if (Object.keys(parameters).length === 0) return `${PROGRAM} ${command}`;
+  const json = JSON.stringify(parameters).replaceAll('{{', '{\\u007b').replaceAll("'", '\\u0027');
+  return `${PROGRAM} ${command} '${json}'`;
+}
+
+/** @returns the command's standard output. */
+async function runOnInstance(instance: Parameters<typeof runCommand>[0], line: string): Promise<string> {
+  return runCommand(instance, line).catch((error: unknown) => {
+    if (!(error instanceof CommandFailed && error.message.startsWith(UNKNOWN_COMMAND))) throw error;
+    throw new CommandUnknown("the node's release does not support this command: run picl-idp ring roll to update it");
+  });
+}
+
+function parseResult<Answer>(
+  text: string,
+  { schema, command }: { readonly schema: z.ZodType<Answer>; readonly command: string },
+): Answer {
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch {
+    throw new Error(`the instance returned invalid JSON: "${text.slice(0, OUTPUT_CHARACTERS_MAX)}"`);
+  }
+  const parsed = schema.safeParse(value);
+  if (!parsed.success) throw new Error(`the instance returned an unexpected result for ${command}`);
+  return parsed.data;
+}

@@ -1,0 +1,210 @@
+/**
+ * Creates and assigns replacement EBS volumes for Cassandra nodes. An instance attaches the volume that has its node's
+ * tag.
+ */
+
+import type { EC2Client, Tag, Volume } from '@aws-sdk/client-ec2';
+import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
+import { type Clock, waitForCondition } from '../../../app/cassandra/admin/gate.ts';
+import { bounded, failed, using } from '../../../app/cli/aws.ts';
+import { ringNodeSize, zoneOf } from '../../../lib/cassandra/ring-plan.ts';
+import { BACKUP_TAG, backupTagValue, NODE_TAG, ringKeyAlias, VOLUME_TAG } from '../../../lib/names.ts';
+import { servingRegions } from '../../../regions/derived.ts';
+import type { Environment } from '../../../regions/schema.ts';
+
+/** Marks a replaced volume. The value names its former node. */
+const FORMER_TAG = 'picl-idp:former-volume';
+/** On a volume that is not assigned to its node yet. No instance attaches it, and it is not backed up. */
+const NEXT_TAG = 'picl-idp:next-volume';
+/** How long a new volume may stay unattached while the next instance boots. */
+const MAX_UNATTACHED_MS = 300_000;
+/** EC2 usually creates a volume within seconds, also from a snapshot. */
+const CREATE_MS_MAX = 600_000;
+/** EC2's listings are eventually consistent. A volume that is missing for longer than this does not exist. */
+const UNLISTED_MS_MAX = 60_000;
+const POLL_MS = 1000;
+
+interface VolumeRequest {
+  readonly environment: Environment;
+  readonly node: PlannedNode;
+  /** Undefined for an empty volume. */
+  readonly snapshotId: string | undefined;
+  readonly clock: Clock;
+}
+
+/**
+ * Creates the node's next volume, or reuses the one that an earlier call created, and waits until it is available. The node keeps its current volume.
+ * @returns the id of the next volume.
+ */
+export async function prepareNextVolume(request: VolumeRequest): Promise<string> {
+  const { node, snapshotId } = request;
+  const { default: sdk } = await import('@aws-sdk/client-ec2');
+  return using(new sdk.EC2Client({ region: node.dataCentre }), async (client) => {
+    try {
+      const { own, prepared } = await volumesOf(client, request);
+      const reusable = [...own.filter(isWaiting), ...prepared].find(
+        (volume) => (volume.SnapshotId || undefined) === snapshotId && (volume.Size ?? 0) >= largestSize(own),
+      );
+      const volumeId = reusable?.VolumeId ?? (await createVolume(client, request));
+      await waitUntilCreated(client, volumeId, request);
+      return volumeId;
+    } catch (cause) {
+      throw failed(`cannot create a volume for ${node.name} in ${node.dataCentre}`, cause);
+    }
+  });
+}
+
+/** Assigns the next volume to the node once it is available. The previous volume is no longer attached or backed up, and is not deleted. */
+export async function switchToNextVolume(request: VolumeRequest): Promise<void> {
+  const { environment, node, clock } = request;
+  const volumeId = await prepareNextVolume(request);
+  const { default: sdk } = await import('@aws-sdk/client-ec2');
+  await using(new sdk.EC2Client({ region: node.dataCentre }), async (client) => {
+    await retag(client, volumeId, { add: assignmentTags(environment, node), remove: [NEXT_TAG] }).catch(
+      (cause: unknown) => {
+        throw failed(
+          `${volumeId} cannot be tagged as the volume of ${node.name}, which may now have two: run this command again before its instance restarts`,
+          cause,
+        );
+      },
+    );
+    // Tags are eventually consistent, and the next instance must not find the previous volume.
+    const what = `${volumeId} as the only volume of ${node.name}`;
+    await waitForCondition({ what, msMax: UNLISTED_MS_MAX, clock, onWaiting: () => undefined }, async () => {
+      const { own } = await volumesOf(client, request);
+      const previous = own.filter(({ VolumeId: id }) => id !== volumeId);
+      for (const volume of previous) await retireVolume(client, volume);
+      return own.length === 1 && previous.length === 0 ? undefined : 'EC2 does not list the new tags yet';
+    });
+  });
+}
+
+async function createVolume(client: EC2Client, request: VolumeRequest): Promise<string> {
+  const { environment, node, snapshotId } = request;
+  const { default: sdk } = await import('@aws-sdk/client-ec2');
+  const { all, own } = await volumesOf(client, request);
+  const like = own[0] ?? all.find((volume) => tagOf(volume, VOLUME_TAG)?.startsWith(`${environment.name}/`));
+  const planned = planOf(environment, node);
+  const backup = new sdk.DescribeSnapshotsCommand({ SnapshotIds: [snapshotId ?? ''] });
+  const { Snapshots: snapshots = [] } = snapshotId === undefined ? {} : await client.send(backup, bounded());
+  const create = new sdk.CreateVolumeCommand({
+    ...planned,
+    // The current volume may have been resized manually.
+    Size: Math.max(planned.Size, largestSize(own), ...snapshots.map(({ VolumeSize: size = 0 }) => size)),
+    SnapshotId: snapshotId,
+    TagSpecifications: [{ ResourceType: 'volume', Tags: initialTags(environment, { node, like }) }],
+  });
+  const { VolumeId: volumeId = '' } = await client.send(create, bounded());
+  return volumeId;
+}
+
+/** EC2 checks the KMS key after CreateVolume has succeeded. If the check fails, the volume disappears or enters the state `error`. */
+async function waitUntilCreated(client: EC2Client, volumeId: string, request: VolumeRequest): Promise<void> {
+  const { environment, clock } = request;
+  const startedAt = clock.now();
+  for (let listedAt = startedAt; ; await clock.sleep(POLL_MS)) {
+    const state = (await volumesOf(client, request)).all.find(({ VolumeId: id }) => id === volumeId)?.State;
+    if (state === 'available' || state === 'in-use') return;
+    if (state !== undefined) listedAt = clock.now();
+    const hasFailed = state === undefined ? clock.now() - listedAt >= UNLISTED_MS_MAX : state !== 'creating';
+    if (hasFailed) {
+      const outcome = state === undefined ? 'does not exist' : `is in the state "${state}"`;
+      throw new Error(
+        `EC2 accepted the request, but ${volumeId} ${outcome}. Check that the KMS key ${ringKeyAlias(environment)} is enabled and that you may use it (docs/ring-operation.md#operator-permissions). The node keeps its current volume`,
+      );
+    }
+    if (clock.now() - startedAt >= CREATE_MS_MAX)
+      throw new Error(`${volumeId} is still being created after ${CREATE_MS_MAX / 1000} s: run this command again`);
+  }
+}
+
+/** Untags a removed node's volume, so that it is no longer attached or backed up. The volume is not deleted. */
+export async function retireNodeVolumes(environment: Environment, node: PlannedNode): Promise<void> {
+  const { default: sdk } = await import('@aws-sdk/client-ec2');
+  await using(new sdk.EC2Client({ region: node.dataCentre }), async (client) => {
+    for (const volume of (await volumesOf(client, { environment, node })).own) await retireVolume(client, volume);
+  });
+}
+
+/** The volumes of all Cassandra nodes in the region, those that the node's instance would attach, and those prepared for it and never used. */
+async function volumesOf(client: EC2Client, { environment, node }: { environment: Environment; node: PlannedNode }) {
+  const { DescribeVolumesCommand } = (await import('@aws-sdk/client-ec2')).default;
+  const describe = new DescribeVolumesCommand({ Filters: [{ Name: 'tag-key', Values: [NODE_TAG] }] });
+  const { Volumes: all = [] } = await client.send(describe, bounded()).catch((cause: unknown) => {
+    throw failed(`cannot list the Cassandra volumes in ${node.dataCentre}`, cause);
+  });
+  const tagged = (key: string) => all.filter((volume) => tagOf(volume, key) === `${environment.name}/${node.name}`);
+  // An interrupted switch can leave NEXT_TAG on a volume that was used afterwards.
+  const isUnused = (volume: Volume) =>
+    (tagOf(volume, VOLUME_TAG) ?? tagOf(volume, FORMER_TAG)) === undefined &&
+    (volume.State === 'creating' || volume.State === 'available');
+  return { all, own: tagged(VOLUME_TAG), prepared: tagged(NEXT_TAG).filter(isUnused) };
+}
+
+async function retireVolume(client: EC2Client, volume: Volume): Promise<void> {
+  const Value = tagOf(volume, VOLUME_TAG);
+  const tags = { add: [{ Key: FORMER_TAG, Value }], remove: [VOLUME_TAG, BACKUP_TAG] };
+  await retag(client, volume.VolumeId ?? '', tags).catch((cause: unknown) => {
+    throw failed(`${volume.VolumeId} cannot be marked as a former volume of ${Value}`, cause);
+  });
+}
+
+async function retag(
+  client: EC2Client,
+  volumeId: string,
+  { add, remove }: { readonly add: readonly Tag[]; readonly remove: readonly string[] },
+): Promise<void> {
+  const { CreateTagsCommand, DeleteTagsCommand } = (await import('@aws-sdk/client-ec2')).default;
+  const Resources = [volumeId];
+  await client.send(new CreateTagsCommand({ Resources, Tags: [...add] }), bounded());
+  await client.send(new DeleteTagsCommand({ Resources, Tags: remove.map((Key) => ({ Key })) }), bounded());
+}
+
+function largestSize(volumes: readonly Volume[]): number {
+  return Math.max(0, ...volumes.map(({ Size: size = 0 }) => size));
+}
+
+/**
+ * Whether the volume is new and waiting for an instance. The age matters, because an old volume can also be unattached.
+ */
+function isWaiting({ State: state, CreateTime: madeAt }: Volume): boolean {
+  return state === 'creating' || (state === 'available' && Date.now() - Number(madeAt) < MAX_UNATTACHED_MS);
+}
+
+/** Returns the size, type, zone and KMS key that the template specifies. */
+function planOf(environment: Environment, { name, dataCentre }: PlannedNode) {
+  const region = environment.regions.find((one) => one.name === dataCentre);
+  const planned = region?.ringNodes.find((one) => one.name === name);
+  if (region === undefined || planned === undefined) throw new RangeError(`${environment.name} has no node ${name}`);
+  return {
+    AvailabilityZone: zoneOf(region, planned).name,
+    Size: ringNodeSize(environment, region).volumeGiB,
+    VolumeType: 'gp3',
+    Encrypted: true,
+    KmsKeyId: ringKeyAlias(environment),
+  } as const;
+}
+
+/** The tags by which the node's instance and the backup plan find a volume. */
+function assignmentTags(environment: Environment, { name, dataCentre }: PlannedNode): Tag[] {
+  const isBackedUp = environment.keepsData && servingRegions(environment).some((region) => region.name === dataCentre);
+  return [
+    { Key: VOLUME_TAG, Value: `${environment.name}/${name}` },
+    ...(isBackedUp ? [{ Key: BACKUP_TAG, Value: backupTagValue(environment) }] : []),
+  ];
+}
+
+/** @param like a volume in the same region from which to copy the remaining tags. */
+function initialTags(
+  environment: Environment,
+  { node: { name }, like }: { readonly node: PlannedNode; readonly like: Volume | undefined },
+): Tag[] {
+  const own = { Name: `${environment.name} ${name}`, [NEXT_TAG]: `${environment.name}/${name}`, [NODE_TAG]: name };
+  const notCopied = [...Object.keys(own), VOLUME_TAG, BACKUP_TAG, FORMER_TAG];
+  const others = (like?.Tags ?? []).filter(({ Key: key = '' }) => !notCopied.includes(key) && !key.startsWith('aws:'));
+  return [...Object.entries(own).map(([Key, Value]) => ({ Key, Value })), ...others];
+}
+
+function tagOf({ Tags: tags = [] }: Volume, wanted: string): string | undefined {
+  return tags.find(({ Key: key }) => key === wanted)?.Value;
+}

@@ -1,0 +1,45 @@
+/** Defines the `picl-idp cluster` commands: `init` and `migrate`. */
+
+import { Command } from 'commander';
+import { integerUpTo, jsonOption } from '../../../app/cli/options.ts';
+import { contactOption, ignoredAssemblyOption, ringOption } from '../../options.ts';
+import type { InitOptions } from './init.ts';
+import type { MigrateOptions } from './migrate.ts';
+
+const AT_ONCE_MAX = 12;
+
+export function clusterCommand(): Command {
+  const cluster = new Command('cluster').description('Initializes the Cassandra cluster and migrates its schema.');
+  cluster
+    .command('init')
+    .description('Starts the Cassandra nodes in order, then creates the roles, keyspaces and schema.')
+    .argument('[environment]', 'for example prod')
+    .addOption(ringOption())
+    .addOption(contactOption())
+    .option('--at-once <nodes>', 'number of nodes to start concurrently, after the first', integerUpTo(AT_ONCE_MAX), 1)
+    .addOption(ignoredAssemblyOption())
+    .addOption(jsonOption())
+    .addHelpText(
+      'after',
+      '\nIf it is interrupted, run it again: completed steps are skipped. See docs/ring-operation.md for how to connect.\nFor a node that lost its volume, use picl-idp ring replace.',
+    )
+    .action(async (environment: string | undefined, options: InitOptions) => {
+      const { initializeAndPrint } = await import('./init.ts');
+      await initializeAndPrint(environment, options, console);
+    });
+  cluster
+    .command('migrate')
+    .description('Runs pending schema migrations. All Cassandra nodes must be up.')
+    .argument('[environment]', 'for example prod')
+    .addOption(ringOption())
+    .addOption(contactOption())
+    .option('--dry-run', 'only print what would run', false)
+    .addOption(ignoredAssemblyOption())
+    .addOption(jsonOption())
+    .addHelpText('after', '\nConcurrent runs are safe: one runs each migration while the others wait.')
+    .action(async (environment: string | undefined, options: MigrateOptions) => {
+      const { migrateAndPrint } = await import('./migrate.ts');
+      await migrateAndPrint(environment, options, console);
+    });
+  return cluster;
+}

@@ -1,0 +1,85 @@
+/**
+ * Builds the command target for a deployed environment: its cluster plan, Secrets Manager credentials and EC2
+ * instances.
+ */
+
+import { ClusterRefused } from '../../../app/cassandra/admin/gate.ts';
+import { type RingLogin, type RingRole, ringLoginOf, ringLoginSchema } from '../../../app/cassandra/admin/logins.ts';
+import type { Endpoint } from '../../../app/cli/options.ts';
+import { isLoopback } from '../../../app/platform/addresses.ts';
+import { ringPlan } from '../../../lib/cassandra/ring-plan.ts';
+import { accountsUrl, internalName, journalArn } from '../../../lib/names.ts';
+import { CQL_PORT } from '../../../lib/ports.ts';
+import { servingRegions } from '../../../regions/derived.ts';
+import type { Environment } from '../../../regions/schema.ts';
+import { requireAccount } from '../../account.ts';
+import { declaredSecrets } from '../../keys/declared-secrets.ts';
+import { openSecretStore } from '../../keys/secret-store.ts';
+import { systemClock } from '../../this-process.ts';
+import { readBackups } from './aws-backups.ts';
+import { openAwsHosts } from './aws-hosts.ts';
+import { watchPortForward } from './port-forward.ts';
+import type { ClusterTarget } from './target.ts';
+
+interface EnvironmentTargetOptions {
+  readonly contact: Endpoint | undefined;
+  readonly awayFrom?: string;
+}
+
+/** @throws ClusterRefused if the environment has no cluster, or no region other than `awayFrom`; WrongAccount. */
+export async function environmentTarget(
+  environment: Environment,
+  options: EnvironmentTargetOptions,
+): Promise<ClusterTarget> {
+  const { name, account, regions } = environment;
+  const target = ringTargetOf(environment, options);
+  const region = regions.find((one) => one.name !== options.awayFrom);
+  if (target === undefined) throw new ClusterRefused(`${name} has no Cassandra cluster`);
+  if (region === undefined)
+    throw new ClusterRefused(`${options.awayFrom} is the only region of ${name}: no other region can serve without it`);
+  await requireAccount({ account, region: region.name });
+  // For an environment on AWS, a loopback address is a port forward.
+  if (!isLoopback(target.contact.host)) return target;
+  const beforeConnect = await watchPortForward(target.contact, { clock: systemClock, warn: console.error });
+  return { ...target, contact: { ...target.contact, beforeConnect } };
+}
+
+/** Returns undefined for an environment without Cassandra. Makes no AWS calls until the target is used. */
+export function ringTargetOf(
+  environment: Environment,
+  { contact, awayFrom }: EnvironmentTargetOptions,
+): ClusterTarget | undefined {
+  if ('oneMachine' in environment.shape) return undefined;
+  // Every node's certificate includes the load balancer's name, so it validates on any node and through a port forward.
+  const certificateName = internalName(environment, 'ring');
+  const plan = ringPlan(environment);
+  return {
+    named: environment.name,
+    plan,
+    contact: { ...(contact ?? { host: certificateName, port: CQL_PORT }), certificateName },
+    otherContacts: [],
+    login: (role, at) => readLogin(environment, { role, awayFrom, at }),
+    openHosts: () => openAwsHosts(environment),
+    readBackups: () => readBackups(environment, plan),
+    journals: new Map(servingRegions(environment).map((region) => [region.name, journalArn(environment, region)])),
+    accountsHost: new URL(accountsUrl(environment)).host,
+  };
+}
+
+async function readLogin(
+  environment: Environment,
+  { role, awayFrom, at }: { role: RingRole; awayFrom: string | undefined; at: number | undefined },
+): Promise<RingLogin> {
+  const secret = declaredSecrets(environment).find(({ kind, shortName }) => kind === 'ring-role' && shortName === role);
+  if (secret === undefined)
+    throw new RangeError(`${environment.name} declares no secret for the Cassandra role ${role}`);
+  const region = [secret.region, ...secret.replicaRegions].find((one) => one !== awayFrom);
+  if (region === undefined) throw new ClusterRefused(`${secret.name} has no replica outside ${awayFrom}`);
+  const store = await openSecretStore();
+  try {
+    const there = { ...secret, region };
+    return ringLoginOf(await store.read(there, ringLoginSchema), await store.readPrevious(there, ringLoginSchema, at));
+  } finally {
+    store.close();
+  }
+}

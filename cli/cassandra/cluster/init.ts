@@ -1,0 +1,87 @@
+/** Runs `picl-idp cluster init` and prints its progress. */
+
+import {
+  type ClusterPlan,
+  KEYSPACES,
+  replicationOf,
+  serialMajority,
+} from '../../../app/cassandra/admin/cluster-plan.ts';
+import { openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
+import { initializeCluster, type StepProgress } from '../../../app/cassandra/admin/initialize-cluster.ts';
+import { replicationText } from '../../../app/cassandra/admin/replication.ts';
+import { unplannedRoleFix } from '../../../app/cassandra/admin/steps/roles.ts';
+import type { Endpoint, Output } from '../../../app/cli/options.ts';
+import { MIGRATIONS, titleOf } from '../../../app/storage/cassandra/migrations/list.ts';
+import { runner, systemClock } from '../../this-process.ts';
+import { refuseHalfRestored } from '../ring/restore/volumes.ts';
+import { loginsOf, openTarget } from './target.ts';
+
+export interface InitOptions {
+  readonly json: boolean;
+  readonly ring?: string;
+  readonly contact?: Endpoint;
+  readonly atOnce: number;
+}
+
+/** @throws the error of the step that failed. */
+export async function initializeAndPrint(
+  environment: string | undefined,
+  { json, ring, contact, atOnce }: InitOptions,
+  output: Output,
+): Promise<void> {
+  const target = await openTarget({ environment, ring, contact });
+  const hosts = target.openHosts();
+  let otherRoles: readonly string[];
+  try {
+    const beforeRights = () => refuseHalfRestored(hosts, target.plan.nodes);
+    otherRoles = await initializeCluster({
+      plan: target.plan,
+      contact: target.contact,
+      logins: await loginsOf(target),
+      hosts,
+      atOnce,
+      beforeRights,
+      runner: runner(),
+      open: openCqlSession,
+      clock: systemClock,
+      onProgress: printSteps({ json, output }),
+    });
+  } finally {
+    await hosts.close();
+  }
+  if (json) output.log(JSON.stringify({ ...toJsonSummary(target.plan), otherRoles }));
+  else for (const line of textLines(target.plan, otherRoles)) output.log(line);
+}
+
+function toJsonSummary(plan: ClusterPlan) {
+  const replication = Object.fromEntries(KEYSPACES.map((keyspace) => [keyspace, replicationOf(plan, keyspace)]));
+  return { ring: plan.name, nodes: plan.nodes.length, replication, schema: MIGRATIONS.map(titleOf) };
+}
+
+/** The text summary: cluster size, replication, the effect of losing each region, and unplanned roles. */
+function* textLines(plan: ClusterPlan, otherRoles: readonly string[]) {
+  yield `${plan.name}: the cluster has ${plan.nodes.length} Cassandra nodes, with schema ${MIGRATIONS.map(titleOf).join(', ')}`;
+  for (const keyspace of KEYSPACES) yield `  ${keyspace}: ${replicationText(replicationOf(plan, keyspace))}`;
+  for (const { name, holds } of plan.dataCentres) {
+    if (holds === 'claims') continue;
+    const { left, needed } = serialMajority(replicationOf(plan, 'picl_claims'), name);
+    const consequence = left >= needed ? 'stay available' : 'return 503';
+    yield `  without ${name}: sign-up, verification, passwords and deletion ${consequence} (replicas left: ${left}, needed: ${needed})`;
+  }
+  for (const role of otherRoles) yield `  WARNING: role ${role} is not planned; ${unplannedRoleFix(role)}`;
+}
+
+/** Prints one line per progress event, as text or JSON. */
+function printSteps({ json, output }: { json: boolean; output: Output }): (progress: StepProgress) => void {
+  return (progress) => output.log(json ? JSON.stringify(progress) : stepText(progress));
+}
+
+const STATE_LABELS: Readonly<Record<Exclude<StepProgress['state'], 'waiting'>, string>> = {
+  already: 'already done',
+  begun: 'started',
+  done: 'done',
+};
+
+function stepText({ step, state, detail }: StepProgress): string {
+  return state === 'waiting' ? `${step}: waiting: ${detail}` : `${step}: ${STATE_LABELS[state]}`;
+}

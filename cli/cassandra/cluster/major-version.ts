@@ -1,0 +1,28 @@
+/** Rejects operations on a cluster with mixed major versions of Cassandra, which cannot stream or exchange schemas. */
+
+import type { ClusterHosts } from '../../../app/cassandra/admin/cluster-hosts.ts';
+import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
+import { ClusterRefused } from '../../../app/cassandra/admin/gate.ts';
+
+/** Returns the distinct major versions. In Cassandra these have two components, so `5.0.9` gives `5.0`. */
+export function majorsOf(versions: readonly string[]): readonly string[] {
+  return [...new Set(versions.map((version) => version.split('.', 2).join('.')))].sort();
+}
+
+/** @throws ClusterRefused */
+export function refuseMixedMajors(versions: readonly string[]): void {
+  const majors = majorsOf(versions);
+  if (majors.length <= 1) return;
+  throw new ClusterRefused(
+    `the cluster runs Cassandra ${majors.join(' and ')}, which cannot stream or exchange schemas: deploy one image for all nodes, and finish with picl-idp ring upgrade`,
+  );
+}
+
+/** @throws ClusterRefused; Error if a node does not respond. */
+export async function requireSameMajorVersion(
+  hosts: Pick<ClusterHosts, 'ask'>,
+  nodes: readonly PlannedNode[],
+): Promise<void> {
+  const statuses = await Promise.all(nodes.map((node) => hosts.ask(node, 'status')));
+  refuseMixedMajors(statuses.map(({ releaseVersion }) => releaseVersion));
+}

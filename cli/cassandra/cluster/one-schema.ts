@@ -1,0 +1,34 @@
+/** Checks for schema agreement before a migration. */
+
+import type { CqlSession } from '../../../app/cassandra/admin/cql-session.ts';
+import { type Clock, ClusterRefused } from '../../../app/cassandra/admin/gate.ts';
+import { awaitAgreement, SchemaDisagreement } from '../../../app/storage/cassandra/schema-agreement.ts';
+import type { ClusterTarget } from './target.ts';
+
+/** A node that has just started or missed a change pulls the schema within seconds. */
+const AGREEMENT_MS_MAX = 20_000;
+
+/** Returns the command line for a rolling restart. */
+export function rollCommand({ named }: Pick<ClusterTarget, 'named'>): string {
+  return `npx picl-idp ring roll ${named}`;
+}
+
+/**
+ * Nodes started by an older release may lack a JVM option that extends the schema. They miss every schema change until
+ * they restart.
+ * @throws ClusterRefused naming the nodes that disagree.
+ */
+export async function requireSchemaAgreement(
+  session: Pick<CqlSession, 'read'>,
+  { target, clock }: { readonly target: Pick<ClusterTarget, 'named' | 'plan'>; readonly clock: Clock },
+): Promise<void> {
+  const nodes = target.plan.nodes.map(({ address }) => address);
+  try {
+    await awaitAgreement(session, { nodes, ...clock, waitMsMax: AGREEMENT_MS_MAX });
+  } catch (error) {
+    if (!(error instanceof SchemaDisagreement)) throw error;
+    throw new ClusterRefused(
+      `${error.message}. Nodes that have not restarted since the last release may have an outdated schema: run ${rollCommand(target)}, then try again`,
+    );
+  }
+}

@@ -1,0 +1,179 @@
+/**
+ * Builds the command target for `--ring FILE`. The JSON file describes a local cluster's nodes, secrets and supervisor.
+ */
+
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { request } from 'node:http';
+import { join, resolve } from 'node:path';
+import * as z from 'zod';
+import type { ClusterHosts } from '../../../app/cassandra/admin/cluster-hosts.ts';
+import type { ClusterPlan } from '../../../app/cassandra/admin/cluster-plan.ts';
+import { ClusterRefused } from '../../../app/cassandra/admin/gate.ts';
+import { ringLoginOf, ringLoginSchema } from '../../../app/cassandra/admin/logins.ts';
+import { runNodeCommand } from '../../../app/cassandra/node/commands/table.ts';
+import { admissionResult } from '../../../app/cassandra/node/configuration/admit.ts';
+import type { Endpoint } from '../../../app/cli/options.ts';
+import { readJsonSecret, readPreviousJsonSecret } from '../../../app/platform/secrets.ts';
+import { decodeText, parseTypedJson } from '../../../app/platform/typed-json.ts';
+import type { Backups, ClusterTarget } from './target.ts';
+
+const node = z.object({
+  name: z.string().min(1),
+  dataCentre: z.string().min(1),
+  rack: z.string().min(1),
+  address: z.ipv4(),
+  cqlPort: z.int().min(1).max(65_535),
+  /** The node's Jolokia URL. */
+  managementUrl: z.url(),
+  seed: z.boolean(),
+});
+const region = z.object({
+  name: z.string().min(1),
+  holds: z.enum(['everything', 'claims']),
+  replicationFactor: z.int().min(1),
+  nodes: z.array(node).min(1),
+  /** The region's DBWRITER_JOURNAL setting. */
+  journal: z.string().optional(),
+});
+const ringFile = z.object({
+  clusterName: z.string().min(1),
+  /** The Unix socket of the process that starts the nodes. */
+  supervisor: z.string().startsWith('/'),
+  /** Holds secrets under their Secrets Manager names, for example `ring-role/dbwriter.json`. */
+  secretsFolder: z.string().startsWith('/'),
+  /** Contains `NODE/data` and `NODE/conf` for each node. */
+  nodesFolder: z.string().startsWith('/').optional(),
+  /** Contains a copy of a node's `data` directory at `NODE/TIME` for each backup, with TIME in ms. */
+  backupsFolder: z.string().startsWith('/').optional(),
+  /** The host in the public URL of the accounts API. */
+  accountsHost: z.string().default('localhost'),
+  regions: z.array(region).min(1),
+  /** An extra region that can be added and removed. */
+  witness: region.optional(),
+});
+type RingFile = z.infer<typeof ringFile>;
+
+/** Allows for a stopping node to flush its memtables. */
+const SUPERVISOR_MS_MAX = 90_000;
+
+/** @throws ClusterRefused listing each invalid field. */
+export function ringFileTarget(
+  file: string,
+  { contact, awayFrom }: { readonly contact: Endpoint | undefined; readonly awayFrom?: string },
+): ClusterTarget {
+  const described = readRingFile(file);
+  const plan = planOf(described);
+  const first = plan.nodes.find(({ dataCentre }) => dataCentre !== awayFrom);
+  if (first === undefined) throw new ClusterRefused(`ring file ${file} has no region but ${awayFrom}`);
+  const contactOf = ({ address: host, cqlPort: port }: (typeof plan.nodes)[number]) => ({ host, port });
+  return {
+    named: `--ring ${file}`,
+    plan,
+    contact: { ...(contact ?? contactOf(first)), certificateName: undefined },
+    otherContacts: plan.nodes
+      .filter((one) => contact === undefined && one !== first && one.dataCentre !== awayFrom)
+      .map((one) => ({ ...contactOf(one), certificateName: undefined })),
+    login: async (role) => {
+      const reference = `file:${join(described.secretsFolder, 'ring-role', `${role}.json`)}`;
+      return ringLoginOf(
+        await readJsonSecret(reference, ringLoginSchema),
+        await readPreviousJsonSecret(reference, ringLoginSchema),
+      );
+    },
+    openHosts: () => supervisedHosts(described),
+    readBackups: async () => backupsIn(described),
+    journals: new Map(
+      described.regions.flatMap(({ name, journal }) => (journal === undefined ? [] : [[name, journal]])),
+    ),
+    accountsHost: described.accountsHost,
+  };
+}
+
+/** @throws ClusterRefused listing each invalid field. */
+export function readRingFile(file: string): RingFile {
+  const path = resolve(file);
+  let value: unknown;
+  try {
+    value = parseTypedJson(decodeText(readFileSync(path)));
+  } catch (cause) {
+    throw new ClusterRefused(`ring file ${path} cannot be read, or is not JSON`, { cause });
+  }
+  const parsed = ringFile.safeParse(value);
+  if (parsed.success) return parsed.data;
+  const errors = parsed.error.issues.map(({ path: at, message }) => `${at.join('.') || '(root)'}: ${message}`);
+  throw new ClusterRefused(`ring file ${path} is invalid: ${errors.join('; ')}`);
+}
+
+function backupsIn({ backupsFolder: folder }: RingFile): Backups {
+  if (folder === undefined || !existsSync(folder)) return new Map();
+  const backupsOf = (name: string) => readdirSync(join(folder, name)).map((id) => ({ id, at: Number(id) }));
+  return new Map(readdirSync(folder).map((name) => [name, backupsOf(name)]));
+}
+
+function planOf({ clusterName, regions }: RingFile): ClusterPlan {
+  return {
+    name: clusterName,
+    dataCentres: regions.map(({ name, holds, replicationFactor }) => ({ name, holds, replicationFactor })),
+    nodes: regions.flatMap(({ nodes }) => nodes),
+  };
+}
+
+function supervisedHosts({ supervisor, regions, nodesFolder }: RingFile): ClusterHosts {
+  const nodes = regions.flatMap((region) => region.nodes);
+  const act = (name: string, action: string) => callSupervisor(supervisor, 'POST', `/nodes/${name}/${action}`);
+  return {
+    raise: async ({ name }) => {
+      await act(name, 'start');
+    },
+    // A local node is always current, because each start renders its settings from this same source tree.
+    machine: async ({ name }) => {
+      const { nodes: processes } = supervisorStatus.parse(
+        JSON.parse(await callSupervisor(supervisor, 'GET', '/status')),
+      );
+      const pid = processes.find((one) => one.name === name)?.pid;
+      if (pid === undefined) throw new Error('its process is not running');
+      return { id: `process ${pid}`, isCurrent: true };
+    },
+    renew: async ({ name }) => {
+      await act(name, 'stop');
+      await act(name, 'start');
+    },
+    newVolume: async ({ name }, backup) => {
+      await act(name, backup === undefined ? 'erase' : `restore/${backup}`);
+    },
+    retire: async ({ name }) => {
+      await act(name, 'stop');
+    },
+    admit: async ({ name }, mode) => {
+      const text = await act(name, mode === undefined ? 'admit' : `admit/${mode}`);
+      return admissionResult.parse(JSON.parse(text)).state;
+    },
+    ask: async ({ name }, command, ...[parameters]) => {
+      const node = nodes.find((one) => one.name === name);
+      if (node === undefined) throw new RangeError(`the file has no node ${name}`);
+      const folder = nodesFolder === undefined ? undefined : join(nodesFolder, name);
+      const folders =
+        folder === undefined ? {} : { folders: { data: join(folder, 'data'), configuration: join(folder, 'conf') } };
+      return runNodeCommand(command, parameters, { name, url: node.managementUrl, ...folders });
+    },
+    close: async () => undefined,
+  };
+}
+
+const supervisorStatus = z.object({ nodes: z.array(z.object({ name: z.string(), pid: z.int().optional() })) });
+
+/** @returns the response body. @throws Error with the supervisor's message. */
+function callSupervisor(socketPath: string, method: 'GET' | 'POST', path: string): Promise<string> {
+  return new Promise((done, failed) => {
+    const outgoing = request({ socketPath, method, path, signal: AbortSignal.timeout(SUPERVISOR_MS_MAX) });
+    outgoing.once('error', (cause) =>
+      failed(new Error(`the supervisor at ${socketPath} is not responding`, { cause })),
+    );
+    outgoing.once('response', async (response) => {
+      const text = (await response.setEncoding('utf8').toArray()).join('');
+      if (response.statusCode === 200) done(text);
+      else failed(new Error(`the supervisor refused ${path}: ${text}`));
+    });
+    outgoing.end();
+  });
+}

@@ -1,0 +1,85 @@
+/**
+ * Downloads the Cassandra and Jolokia jars with Maven for a local cluster. They are identical to those in the Cassandra
+ * AMI.
+ */
+
+import { spawnSync } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { CASSANDRA } from '../../lib/image/pins.ts';
+import { fetchJars } from '../maven-jars.ts';
+import { cacheFolder as cacheFolderOf } from '../user-folders.ts';
+
+const POM = 'cli/cassandra/pom.xml';
+
+/** The Java versions that Cassandra 5.0 supports. */
+const JAVA_VERSIONS = ['11', '17'];
+
+interface SearchOptions {
+  /** The project root. @default the working directory */
+  readonly root?: string;
+  /** The environment whose PATH is searched for java and mvn. @default process.env */
+  readonly environment?: NodeJS.ProcessEnv;
+}
+
+/**
+ * Lists the missing prerequisites for running Cassandra locally, with install hints. Maven is required only until the
+ * jars are cached.
+ */
+export function missingForCassandra({ root, environment = process.env }: SearchOptions = {}): readonly string[] {
+  const version = javaVersion(environment);
+  const missing: string[] = [];
+  if (version === undefined) missing.push('java 11 or 17 (Debian: openjdk-17-jre-headless)');
+  else if (!JAVA_VERSIONS.includes(version)) missing.push(`java 11 or 17, got ${version}`);
+  if (!hasCassandra({ root }) && spawnSync('mvn', ['--version'], { env: environment }).error !== undefined) {
+    missing.push('mvn (Debian: maven)');
+  }
+  return missing;
+}
+
+/** Whether the jars are cached, so that `fetchCassandra` needs no network. */
+export function hasCassandra({ root = process.cwd() }: { readonly root?: string | undefined } = {}): boolean {
+  return existsSync(jarsFolder(cacheFolderOf(root), CASSANDRA.version));
+}
+
+/** Returns the major Java version (`8` for 1.8), or undefined if Java is missing. */
+function javaVersion(env: NodeJS.ProcessEnv): string | undefined {
+  const { error, stderr } = spawnSync('java', ['-version'], { encoding: 'utf8', env });
+  return error === undefined ? /version "(?:1\.)?(\d+)/.exec(stderr)?.[1] : undefined;
+}
+
+interface FetchOptions extends SearchOptions {
+  /** The parent of the per-version directory. @default the project's cache directory */
+  readonly cacheFolder?: string;
+  /** The versions and the digest of all jars. @default the pins of the Cassandra AMI */
+  readonly pins?: { readonly version: string; readonly jolokiaVersion: string; readonly jarsSha256: string };
+}
+
+/**
+ * Downloads the jars unless they are cached. Safe to call from concurrent processes.
+ * @returns a directory that contains only the jars.
+ * @throws Error if Maven fails or the digest does not match.
+ */
+export async function fetchCassandra({
+  root = process.cwd(),
+  cacheFolder = cacheFolderOf(root),
+  pins = CASSANDRA,
+  environment = process.env,
+}: FetchOptions = {}): Promise<string> {
+  const { version, jolokiaVersion, jarsSha256 } = pins;
+  const folder = jarsFolder(cacheFolder, version);
+  await fetchJars({
+    what: 'Cassandra',
+    version,
+    pom: join(root, POM),
+    properties: { 'cassandra.version': version, 'jolokia.version': jolokiaVersion },
+    folder,
+    jarsSha256,
+    environment,
+  });
+  return folder;
+}
+
+function jarsFolder(cacheFolder: string, version: string): string {
+  return join(cacheFolder, `cassandra-${version}`, 'lib');
+}

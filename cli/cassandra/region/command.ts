@@ -1,0 +1,40 @@
+/** Defines the `picl-idp region` commands: `fence` and `unfence`. */
+
+import { Command, Option } from 'commander';
+import { jsonOption } from '../../../app/cli/options.ts';
+import { contactOption, ignoredAssemblyOption, ringOption } from '../../options.ts';
+import type { FenceOptions } from './fence.ts';
+
+export function regionCommand(): Command {
+  const region = new Command('region').description(
+    'Fences a lost region so that the others serve without it, or lifts the fence.',
+  );
+  region.addCommand(
+    fenceCommand(
+      'fence',
+      'Declares a region lost. Prints the consequences first, and the recovery steps afterwards.',
+    ).option('--reason <text>', 'a note for other operators, stored with the fence', ''),
+  );
+  region.addCommand(fenceCommand('unfence', 'Returns a region to service once it is up and repaired.'));
+  return region;
+}
+
+function fenceCommand(verb: 'fence' | 'unfence', description: string): Command {
+  return new Command(verb)
+    .description(description)
+    .argument('<region>', 'for example us-west-2')
+    .addOption(new Option('--environment <name>', 'for example prod'))
+    .addOption(ringOption())
+    .addOption(contactOption())
+    .option('--yes', 'skip the confirmation prompt', false)
+    .option('--dry-run', 'print the consequences without changing anything', false)
+    .addOption(ignoredAssemblyOption())
+    .addOption(jsonOption())
+    .action(async (region: string, options: FenceOptions) => {
+      const [{ fenceAndPrint }, { askOnTerminal }] = await Promise.all([
+        import('./fence.ts'),
+        import('../../this-process.ts'),
+      ]);
+      await fenceAndPrint({ region, verb }, options, { output: console, ask: askOnTerminal });
+    });
+}

@@ -1,0 +1,54 @@
+/** The explanations that `region fence` and `region unfence` print. */
+
+import { type Replication, serialMajority } from '../../../app/cassandra/admin/cluster-plan.ts';
+import { HINTS_HOURS } from '../cluster/alive.ts';
+
+export interface FenceImpact {
+  readonly ring: string;
+  readonly region: string;
+  /** The regions that keep serving. */
+  readonly others: readonly string[];
+  /** The actual replication of `picl_claims`. */
+  readonly claims: Replication;
+}
+
+export function describeFence({ ring, region, others, claims }: FenceImpact): readonly string[] {
+  const remaining = others.join(' and ');
+  const { left, needed } = serialMajority(claims, region);
+  const availability =
+    left >= needed
+      ? `they stay available while ${region} is down (replicas left: ${left}, needed: ${needed})`
+      : `they return 503 until ${region} is back, with or without a fence (replicas left: ${left}, needed: ${needed})`;
+  return [
+    `Effects of fencing ${region} of ${ring}:`,
+    `- Within 5 s, services in ${remaining} stop checking ${region} before they reject a request. No deployment is needed.`,
+    `- Writes that ${region} had not replicated are missing in ${remaining} until it returns. Requests that need them are rejected instead of getting 503.`,
+    `- Services that still run in ${region} return 503 to every request once they read the fence.`,
+    `- Sign-up, verification, passwords and deletion need a global quorum: ${availability}.`,
+    `- The fence does not move traffic. Health checks and DNS do that.`,
+  ];
+}
+
+export function describeUnfence({ ring, region, others }: FenceImpact): readonly string[] {
+  const remaining = others.join(' and ');
+  return [
+    `Effects of unfencing ${region} of ${ring}:`,
+    `- Within 5 s, services in ${remaining} check ${region} again before they reject a request. If it does not respond, they return 503.`,
+    `- Services in ${region} serve from their local data again. Sessions and passwords revoked elsewhere stay valid there until hints or a repair arrive.`,
+  ];
+}
+
+/** @param command the arguments that select the cluster, such as `--environment prod`. */
+export function describeRecovery({ region }: FenceImpact, command: string): readonly string[] {
+  return [
+    `To recover once ${region} is available again:`,
+    `1. start all Cassandra nodes in ${region} (check with picl-idp doctor);`,
+    `2. repair each of them if they were down for more than ${HINTS_HOURS} h (picl-idp ring repair);`,
+    `3. picl-idp region unfence ${region} ${command};`,
+    `4. restore traffic, starting with a small DNS weight.`,
+  ];
+}
+
+export function afterUnfence({ region }: FenceImpact): readonly string[] {
+  return [`Next: restore traffic to ${region}, starting with a small DNS weight.`];
+}

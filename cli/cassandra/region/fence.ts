@@ -1,0 +1,217 @@
+/** Runs `picl-idp region fence` and `unfence`. A fence is a Cassandra row that services pick up within seconds. */
+
+import { type ClusterPlan, servingRegions } from '../../../app/cassandra/admin/cluster-plan.ts';
+import { type Consistency, type CqlSession, openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
+import { ClusterRefused } from '../../../app/cassandra/admin/gate.ts';
+import { readReplication, regionsWithRows } from '../../../app/cassandra/admin/replication.ts';
+import type { Endpoint, Output } from '../../../app/cli/options.ts';
+import { activeFence, type Fence } from '../../../app/storage/cassandra/fences.ts';
+import { StoreUnavailable } from '../../../app/storage/errors.ts';
+import { systemClock } from '../../this-process.ts';
+import { silentNodes } from '../cluster/alive.ts';
+import { openTarget } from '../cluster/target.ts';
+import { afterUnfence, describeFence, describeRecovery, describeUnfence, type FenceImpact } from './fence-text.ts';
+
+export interface FenceOptions {
+  readonly json: boolean;
+  readonly environment?: string;
+  readonly ring?: string;
+  readonly contact?: Endpoint;
+  /** @default none */
+  readonly reason?: string;
+  readonly yes: boolean;
+  readonly dryRun: boolean;
+}
+
+interface FenceRequest {
+  readonly region: string;
+  readonly verb: 'fence' | 'unfence';
+}
+
+interface FenceDeps {
+  readonly output: Output;
+  /** Prompts the operator. Resolves to undefined if there is no terminal. */
+  readonly ask: (question: string) => Promise<string | undefined>;
+}
+
+/** With `fenced` false, `at` is when the fence was lifted. */
+interface FenceRow extends Fence {
+  readonly fenced: boolean;
+  /** The row's write timestamp, in microseconds on the writer's clock. */
+  readonly writtenAt: number;
+}
+
+type Outcome = 'already' | 'would' | 'done';
+
+/** All fences are rows of one partition, so that services read them in one consistent query. */
+const SCOPE = 'all';
+const REASON_CHARACTERS_MAX = 200;
+
+/**
+ * @throws ClusterRefused if the change is not allowed or not confirmed; connection errors. Nothing is changed in these
+ * cases.
+ */
+export async function fenceAndPrint(
+  request: FenceRequest,
+  options: FenceOptions,
+  { output, ask }: FenceDeps,
+): Promise<void> {
+  const { environment, ring, contact, json, reason = '', yes, dryRun } = options;
+  if (reason.length > REASON_CHARACTERS_MAX) {
+    throw new ClusterRefused(`--reason: got ${reason.length} characters, allowed: at most ${REASON_CHARACTERS_MAX}`);
+  }
+  const target = await openTarget({ environment, ring, contact, awayFrom: request.region });
+  const { plan } = target;
+  refuseUnknown(request.region, plan);
+  const print = (lines: Iterable<string>) => {
+    if (!json) for (const line of lines) output.log(line);
+  };
+  const session = await openCqlSession(target.contact, await target.login('operator'));
+  try {
+    await requireOtherRegion(session, request.region, plan);
+    const meaning = await readImpact(session, request.region, plan);
+    const outcome = await changeFence(session, request, { plan, meaning, reason, yes, dryRun, print, ask });
+    const rows = await readFences(session);
+    const fenced = activeFence(rows, await regionsWithRows(session))?.region === request.region;
+    // Ignore a row that contradicts the active fence, such as a fence that is inactive because an older one exists.
+    const fence = rows.find((row) => row.region === request.region && row.fenced === fenced);
+    const { at, reason: why } = fence ?? { at: null, reason: '' };
+    if (json) output.log(JSON.stringify({ ring: plan.name, region: request.region, outcome, fenced, at, reason: why }));
+    print(describeOutcome(request, { outcome, fence }));
+    const command = environment === undefined ? `--ring ${ring}` : `--environment ${environment}`;
+    if (outcome === 'would') return;
+    print(request.verb === 'fence' ? describeRecovery(meaning, command) : afterUnfence(meaning));
+  } finally {
+    await session.close();
+  }
+}
+
+interface ChangeOptions extends Pick<FenceDeps, 'ask'>, Pick<FenceOptions, 'yes' | 'dryRun'> {
+  readonly plan: ClusterPlan;
+  readonly meaning: FenceImpact;
+  readonly reason: string;
+  readonly print: (lines: Iterable<string>) => void;
+}
+
+async function changeFence(
+  session: CqlSession,
+  request: FenceRequest,
+  { plan, meaning, reason, yes, dryRun, print, ask }: ChangeOptions,
+): Promise<Outcome> {
+  const active = activeFence(await readFencesOfAll(session), await regionsWithRows(session));
+  const fenced = request.verb === 'fence';
+  if ((active?.region === request.region) === fenced) return 'already';
+  if (fenced) refuseLastRegion(active);
+  else await requireRegionUp(session, request.region, plan);
+  print(fenced ? describeFence(meaning) : describeUnfence(meaning));
+  if (dryRun) return 'would';
+  if (!yes) await confirm(request, ask);
+  await write(session, request, reason);
+  return 'done';
+}
+
+function refuseUnknown(region: string, plan: ClusterPlan): void {
+  const serving = servingRegions(plan);
+  if (serving.length < 2) throw new ClusterRefused(`${plan.name} has only one serving region, so it cannot be fenced`);
+  if (serving.includes(region)) return;
+  throw new ClusterRefused(`region: got "${region}", allowed: ${serving.join(', ')} (the serving regions)`);
+}
+
+/** Requires a connection to another serving region, because a lost region cannot fence itself. */
+async function requireOtherRegion(session: CqlSession, region: string, plan: ClusterPlan): Promise<void> {
+  const [local] = await session.read('SELECT data_center FROM system.local');
+  const here = String(local?.['data_center']);
+  if (here !== region && servingRegions(plan).includes(here)) return;
+  throw new ClusterRefused(
+    `connected to a Cassandra node in ${here}: use --contact HOST:PORT to connect to a region that keeps serving`,
+  );
+}
+
+/** There are two serving regions, so a second fence would stop the service. */
+function refuseLastRegion(active: Fence | undefined): void {
+  if (active === undefined) return;
+  throw new ClusterRefused(`${active.region} is fenced: unfence it first, because one region must keep serving`);
+}
+
+/** Requires a quorum of the region's nodes. Otherwise, every rejection in the other regions would become a 503. */
+async function requireRegionUp(session: CqlSession, region: string, plan: ClusterPlan): Promise<void> {
+  const nodes = plan.nodes.filter(({ dataCentre }) => dataCentre === region);
+  const silent = await silentNodes(session, { nodes, clock: systemClock });
+  if (2 * (nodes.length - silent.length) > nodes.length) return;
+  const names = silent.map(({ name, address }) => `${name} at ${address}`);
+  throw new ClusterRefused(
+    `${region} is still down: no heartbeat from ${names.join(', ')}: start and repair its nodes first`,
+  );
+}
+
+async function readImpact(session: CqlSession, region: string, plan: ClusterPlan): Promise<FenceImpact> {
+  const claims = await readReplication(session, 'picl_claims');
+  if (claims?.strategy !== 'data-centres')
+    throw new ClusterRefused('the cluster has no schema: run picl-idp cluster init');
+  const others = servingRegions(plan).filter((name) => name !== region);
+  return { ring: plan.name, region, others, claims: claims.replicas };
+}
+
+async function confirm({ region, verb }: FenceRequest, ask: FenceDeps['ask']): Promise<void> {
+  const answer = await ask(`Type the region's name to ${verb} it: `);
+  if (answer === region) return;
+  const why = answer === undefined ? 'there is no terminal to confirm on; pass --yes' : `got "${answer}"`;
+  throw new ClusterRefused(`${region} was not changed: ${why}`);
+}
+
+/** Reads at EACH_QUORUM to include fences that have not replicated yet, and falls back to LOCAL_QUORUM. */
+async function readFencesOfAll(session: CqlSession): Promise<readonly FenceRow[]> {
+  return readFences(session, 'each-quorum').catch((error: unknown) => {
+    if (error instanceof StoreUnavailable) return readFences(session);
+    throw error;
+  });
+}
+
+async function readFences(
+  session: CqlSession,
+  consistency: Consistency = 'local-quorum',
+): Promise<readonly FenceRow[]> {
+  const rows = await session.read(
+    'SELECT region, fenced, at, reason, WRITETIME(fenced) AS written_at FROM picl.fences WHERE scope = ?',
+    [SCOPE],
+    { consistency },
+  );
+  return rows.map((row) => ({
+    region: String(row['region']),
+    fenced: row['fenced'] === true,
+    at: Number(row['at']),
+    reason: String(row['reason'] ?? ''),
+    writtenAt: Number(row['written_at']),
+  }));
+}
+
+/** @throws ClusterRefused when another write replaced the rows; StoreUnavailable. */
+async function write(session: CqlSession, { region, verb }: FenceRequest, reason: string): Promise<void> {
+  const fenced = verb === 'fence';
+  const before = await readFences(session, fenced ? 'local-quorum' : 'each-quorum');
+  // An inactive second fence would take effect once the older one is lifted, so lift both in one write.
+  const regions = fenced
+    ? [region]
+    : before.filter((row) => row.fenced || row.region === region).map((row) => row.region);
+  const at = Date.now();
+  // Exceed the existing timestamps, so that an earlier writer with a fast clock cannot shadow this write.
+  const timestamp = Math.max(at * 1000, ...before.map(({ writtenAt }) => writtenAt + 1));
+  await session.write(
+    'UPDATE picl.fences USING TIMESTAMP ? SET fenced = ?, at = ?, reason = ? WHERE scope = ? AND region IN ?',
+    [timestamp, fenced, at, reason, SCOPE, regions],
+  );
+  const written = (await readFences(session)).filter((row) => row.fenced === fenced && row.at === at);
+  if (written.length === regions.length) return;
+  throw new ClusterRefused(`the fence of ${region} was changed concurrently: check its state again`);
+}
+
+function describeOutcome(
+  { region, verb }: FenceRequest,
+  { outcome, fence }: { outcome: Outcome; fence: Fence | undefined },
+): readonly string[] {
+  if (outcome === 'would') return [`${region} would be ${verb}d; nothing was changed.`];
+  if (fence === undefined) return [`${region} is not fenced.`];
+  const already = outcome === 'already' ? ' already' : '';
+  const reason = fence.reason === '' ? '' : `: ${fence.reason}`;
+  return [`${region} is ${verb}d${already}, since ${new Date(fence.at).toISOString()}${reason}`];
+}

@@ -1,0 +1,68 @@
+/** Adds planned nodes to a Cassandra cluster that has data. Each node receives its data before it serves reads. */
+
+import { groupByStartOrder, type PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
+import { ClusterRefused } from '../../../../app/cassandra/admin/gate.ts';
+import { joinNode } from '../join-node.ts';
+import type { OperationContext } from '../operation.ts';
+import { repairNode } from '../repair/steps.ts';
+import { requireHealthyPeers } from '../require-healthy.ts';
+import { wasInterruptedAt } from '../resume-state.ts';
+import { rewriteSstables } from '../rewrite-sstables.ts';
+import { STEPS } from '../step-names.ts';
+import { addReplicas, hasReplicas } from './replicas.ts';
+
+/** Returns the planned nodes that have not joined, in join order. @throws ClusterRefused if no node responds. */
+export async function findNewNodes({
+  plan,
+  hosts,
+}: Pick<OperationContext, 'plan' | 'hosts'>): Promise<readonly PlannedNode[]> {
+  const statuses = await Promise.all(plan.nodes.map((node) => hosts.ask(node, 'status').catch(() => undefined)));
+  const view = statuses.find(
+    (status) => status?.operationMode === 'NORMAL' && status.keyspaces.includes('picl_claims'),
+  );
+  if (view === undefined) {
+    throw new ClusterRefused('no initialized node responds: to create a cluster, run picl-idp cluster init');
+  }
+  return groupByStartOrder(plan, 1)
+    .flat()
+    .filter(({ address }) => !view.members.includes(address) || view.joining.includes(address));
+}
+
+/**
+ * Resumable: progress is derived from the cluster's membership and replication settings.
+ * @returns the names of the nodes that joined in this run.
+ * @throws ClusterRefused if another node is unhealthy; GateClosed on a timeout.
+ */
+export async function addNodes(context: OperationContext): Promise<readonly string[]> {
+  const { plan, session, lock } = context;
+  const newNodes = await findNewNodes(context);
+  const members = plan.nodes.filter((node) => !newNodes.includes(node));
+  for (const node of newNodes) {
+    await requireHealthyPeers(members, { ...context, name: node.name });
+    const mode = (await hasReplicas(session, node.dataCentre)) ? 'bootstrap' : 'rebuild';
+    await lock?.record(`add:joining:${node.name}`);
+    members.push(node);
+    // The node may have joined during an interrupted run without its peers having noticed yet.
+    await joinNode(node, context, {
+      mode,
+      members,
+      mayHaveJoined: wasInterruptedAt(lock, `add:joining:${node.name}`),
+    });
+  }
+  await lock?.record('add:replicating');
+  if (newNodes.length === 0) {
+    await requireHealthyPeers(members, { ...context, name: 'newcomers' });
+    // An interrupted run may have added a replica without repairing it, and nothing records that.
+    for (const { name } of plan.dataCentres) await repairRegion(name, context);
+  }
+  for (const { name } of plan.dataCentres) await addReplicas(context, name, () => repairRegion(name, context));
+  // Stale data would reappear if a node later regained its old ranges. The last node to join gave up no ranges.
+  for (const node of plan.nodes) if (node !== newNodes.at(-1)) await rewriteSstables(node, 'cleanup', context);
+  await lock?.record('');
+  return newNodes.map(({ name }) => name);
+}
+
+async function repairRegion(dataCentre: string, context: OperationContext): Promise<void> {
+  for (const node of context.plan.nodes.filter((one) => one.dataCentre === dataCentre))
+    await repairNode(STEPS.fillReplica(node.name), node, context);
+}

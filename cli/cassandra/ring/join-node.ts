@@ -1,0 +1,56 @@
+/** Joins an empty node to the cluster. Used when replacing, adding and restoring nodes. */
+
+import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
+import { ClusterRefused, waitForCondition } from '../../../app/cassandra/admin/gate.ts';
+import type { JoinMode } from '../../../app/cassandra/node/configuration/joining.ts';
+import { STEPS } from './step-names.ts';
+import { INSTANCE_TIMEOUT_MS, runStep, type StepContext } from './steps.ts';
+import { describeUnhealthy, statusAtStart } from './survey.ts';
+
+/** Enough for 500 GiB at 24 MiB/s. */
+const STREAM_MS_MAX = 6 * 3_600_000;
+
+interface JoinOptions {
+  readonly mode: JoinMode;
+  /** All cluster members once the node has joined, including the node. */
+  readonly members: readonly PlannedNode[];
+  /** An interrupted run already admitted the node, so it may have finished streaming. */
+  readonly mayHaveJoined: boolean;
+}
+
+/** Starts a node, and waits until it has streamed its data and all peers see it. @throws ClusterRefused, GateClosed */
+export async function joinNode(
+  node: PlannedNode,
+  context: StepContext,
+  { mode, members, mayHaveJoined }: JoinOptions,
+): Promise<void> {
+  const { hosts, clock } = context;
+  const { name } = node;
+  await runStep(STEPS.start(name), context, async (onWaiting) => {
+    await hosts.raise(node);
+    await waitForCondition(
+      { what: `${name} with an empty volume`, msMax: INSTANCE_TIMEOUT_MS, clock, onWaiting },
+      async () => {
+        const state = await hosts.admit(node, mode);
+        if (state === 'admitted' || state === 'joining' || (state === 'has-rows' && mayHaveJoined)) return undefined;
+        // This is still the old instance, which is terminating.
+        if (state === 'has-rows' || state === 'restored') return 'the attached volume still has data';
+        throw new ClusterRefused(
+          `the release on ${name} cannot join a cluster that has data: run picl-idp ring roll to update it`,
+        );
+      },
+    );
+  });
+  await runStep(STEPS.stream(name), context, (onWaiting) =>
+    waitForCondition({ what: `stream data to ${name}`, msMax: STREAM_MS_MAX, clock, onWaiting }, async () => {
+      const { operationMode } = await statusAtStart(hosts, node);
+      if (operationMode === 'JOINING_FAILED') {
+        // After a restart, Cassandra keeps the ranges that it has streamed and fetches the rest.
+        await hosts.renew(node);
+        return 'streaming failed: restarting the node';
+      }
+      if (operationMode !== 'NORMAL') return `it is ${operationMode}`;
+      return describeUnhealthy(hosts, members);
+    }),
+  );
+}

@@ -1,0 +1,243 @@
+/**
+ * The cluster-wide operator lock, which serializes `ring` commands. It is one row, updated with LWTs and kept alive by
+ * a heartbeat.
+ */
+
+import { randomUUID } from 'node:crypto';
+import type { CqlSession } from '../../../app/cassandra/admin/cql-session.ts';
+import type { Clock } from '../../../app/cassandra/admin/gate.ts';
+import { tryLwt, watchHeartbeats } from '../../../app/storage/cassandra/lock-heartbeat.ts';
+import { awaitAgreement, SchemaDisagreement } from '../../../app/storage/cassandra/schema-agreement.ts';
+import { StoreUnavailable } from '../../../app/storage/errors.ts';
+import type { ResumeState } from './resume-state.ts';
+
+export interface ClusterLock {
+  /** The resume state of an interrupted run, or undefined if the previous run finished. */
+  readonly previousState: string | undefined;
+  /** Stores the current stage, for waiting commands and for resuming. @throws TurnLost; StoreUnavailable */
+  record(state: ResumeState): Promise<void>;
+  /** Releases the lock. @param isDone if false, the resume state is kept for the next holder. */
+  release(isDone: boolean): Promise<void>;
+}
+
+export interface LockOptions {
+  /** Opens a short-lived session. A long-lived one would break when its node restarts. */
+  readonly open: () => Promise<CqlSession>;
+  /** Addresses of all Cassandra nodes. */
+  readonly nodes: readonly string[];
+  /** Addresses of nodes that may be down. @default - none */
+  readonly away?: readonly string[];
+  /** Identifies this process to waiting commands. */
+  readonly runner: string;
+  readonly clock: Clock;
+  readonly onWaiting: (reason: string) => void;
+  /** The lock is taken over after this long without a heartbeat. @default 180,000 */
+  readonly silentMsMax?: number;
+}
+
+/** Another process took over the lock after this one missed its heartbeats. */
+class TurnLost extends Error {
+  override readonly name = 'TurnLost';
+}
+
+/** Longer than a node restart, during which the lock row may be unavailable. */
+const HEARTBEAT_TIMEOUT_MS = 180_000;
+const HEARTBEAT_INTERVAL_MS = 20_000;
+/** Each poll opens a connection. */
+const POLL_MS = 2000;
+const RETRY_TIMEOUT_MS = 60_000;
+/** Allows for a newly created table to propagate to every node. */
+const NEW_TABLE_MS_MAX = 10_000;
+/** If the schema is not in agreement after this long, it will not be soon. */
+const AGREEMENT_MS_MAX = 10_000;
+
+/** The ID is fixed, because concurrent CREATEs with random IDs would produce two tables with the same name. */
+const TABLE = `CREATE TABLE IF NOT EXISTS picl_claims.operator_turns (
+  name text PRIMARY KEY,
+  owner uuid,
+  runner text,
+  work text,
+  at bigint
+) WITH ID = 5f0c1d4e-6b1a-4c0e-9d53-7a1be0c2d002
+  AND comment = 'who works on the ring nodes now; conditional writes at SERIAL only'`;
+const NAME = 'ring';
+
+interface LockRow {
+  readonly owner: string;
+  readonly runner: string;
+  readonly work: string;
+  /** Time of the last heartbeat, or 0 once the lock is released. */
+  readonly at: number;
+}
+
+/**
+ * Waits for the lock, then sends heartbeats until it is released.
+ * @returns undefined if the lock table is missing and a schema disagreement prevents creating it.
+ * @throws StoreUnavailable
+ */
+export async function acquireLock(options: LockOptions): Promise<ClusterLock | undefined> {
+  if (!(await withSession(options, (session) => ensureTable(session, options)))) return undefined;
+  return holdLock(await waitForLock(options), options);
+}
+
+async function withSession<Result>(
+  { open }: Pick<LockOptions, 'open'>,
+  use: (session: CqlSession) => Promise<Result>,
+): Promise<Result> {
+  const session = await open();
+  try {
+    return await use(session);
+  } finally {
+    await session.close();
+  }
+}
+
+interface Acquired {
+  readonly row: LockRow;
+  readonly previousState: string | undefined;
+}
+
+async function waitForLock(options: LockOptions): Promise<Acquired> {
+  const { clock, silentMsMax = HEARTBEAT_TIMEOUT_MS } = options;
+  const attempt = createAttempt(options, silentMsMax);
+  let retryUntil = clock.now() + NEW_TABLE_MS_MAX;
+  for (;;) {
+    try {
+      const taken = await withSession(options, attempt);
+      if (taken !== undefined) return taken;
+      // Tolerate errors for a while: the holder may restart our coordinator or a replica that the quorum needs.
+      retryUntil = clock.now() + silentMsMax;
+    } catch (error) {
+      if (!(error instanceof StoreUnavailable) || clock.now() >= retryUntil) throw error;
+    }
+    await clock.sleep(POLL_MS);
+  }
+}
+
+/** Returns a function that makes one attempt. It resolves to undefined if another process holds the lock. */
+function createAttempt({ clock, runner, onWaiting }: LockOptions, silentMsMax: number) {
+  const owner = randomUUID();
+  const watch = watchHeartbeats(clock.now);
+  let previousState: string | undefined;
+  return async (session: CqlSession): Promise<Acquired | undefined> => {
+    const seen = await readLock(session);
+    // An earlier LWT with an unknown outcome has succeeded.
+    if (seen?.owner === owner) return { row: seen, previousState };
+    const { isNew, silentMs } = watch(seen);
+    const own = { owner, runner, at: Math.max(clock.now(), (seen?.at ?? 0) + 1) };
+    if (seen === undefined) await tryLwt(session, insertion({ ...own, work: '' }));
+    else if (silentMs >= silentMsMax) {
+      previousState = seen.work || undefined;
+      await tryLwt(session, takeOver({ ...own, work: seen.work }, seen));
+    } else {
+      if (isNew) onWaiting([`${seen.runner} holds the lock`, seen.work].filter((text) => text !== '').join(': '));
+      return undefined;
+    }
+    const row = await readLock(session);
+    return row?.owner === owner ? { row, previousState } : undefined;
+  };
+}
+
+function holdLock({ row: taken, previousState }: Acquired, { open, clock }: LockOptions): ClusterLock {
+  let row = taken;
+  // A command that records no state, such as a repair, must preserve another command's resume state.
+  let hasBegun = false;
+  let last: Promise<void> = Promise.resolve();
+  const change = (next: Pick<LockRow, 'work' | 'at'>) =>
+    withSession({ open }, async (session) => {
+      await tryLwt(session, heartbeat(next, row.owner));
+      const seen = await readLock(session);
+      if (seen?.owner !== row.owner)
+        throw new TurnLost(
+          `lost the lock to ${seen?.runner ?? 'another process'}: run this command again to wait for it`,
+        );
+      row = seen;
+    });
+  // Serialize updates, so that a late heartbeat cannot overwrite a newer state.
+  const inOrder = (action: () => Promise<void>): Promise<void> => {
+    const done = last.then(action);
+    last = done.catch(() => undefined);
+    return done;
+  };
+  const timer = setInterval(() => {
+    // The next tick retries a failed heartbeat.
+    inOrder(() => change({ work: row.work, at: clock.now() })).catch(() => undefined);
+  }, HEARTBEAT_INTERVAL_MS).unref();
+  return {
+    previousState,
+    record: (work) => {
+      hasBegun = true;
+      return inOrder(() => retryWhileUnavailable(() => change({ work, at: clock.now() }), clock));
+    },
+    release: (isDone) => {
+      clearInterval(timer);
+      return inOrder(() => change({ work: isDone && hasBegun ? '' : row.work, at: 0 }));
+    },
+  };
+}
+
+/** Retries while the cluster is unavailable, for example just after a node restart. */
+async function retryWhileUnavailable(action: () => Promise<void>, clock: Clock): Promise<void> {
+  const until = clock.now() + RETRY_TIMEOUT_MS;
+  for (;;) {
+    try {
+      return await action();
+    } catch (error) {
+      if (!(error instanceof StoreUnavailable) || clock.now() >= until) throw error;
+      await clock.sleep(POLL_MS);
+    }
+  }
+}
+
+/** Creates the lock table if it is missing. @returns false if a schema disagreement prevents that. */
+async function ensureTable(session: CqlSession, { nodes, away = [], clock }: LockOptions): Promise<boolean> {
+  const found = await session.read(
+    "SELECT table_name FROM system_schema.tables WHERE keyspace_name = 'picl_claims' AND table_name = 'operator_turns'",
+  );
+  if (found.length > 0) return true;
+  try {
+    await awaitAgreement(session, { nodes, away, ...clock, waitMsMax: AGREEMENT_MS_MAX });
+    // Cassandra also grants the creator permissions in every region, which can time out. A superuser does not need
+    // them, and the retry finds that the table exists.
+    await retryWhileUnavailable(() => session.change(TABLE), clock);
+    await awaitAgreement(session, { nodes, away, ...clock });
+    return true;
+  } catch (error) {
+    if (error instanceof SchemaDisagreement) return false;
+    throw error;
+  }
+}
+
+async function readLock(session: CqlSession): Promise<LockRow | undefined> {
+  const [row] = await session.decide('SELECT owner, runner, work, at FROM picl_claims.operator_turns WHERE name = ?', [
+    NAME,
+  ]);
+  if (row === undefined) return undefined;
+  return {
+    owner: String(row['owner']),
+    runner: String(row['runner']),
+    work: String(row['work']),
+    at: Number(row['at']),
+  };
+}
+
+function insertion({ owner, runner, work, at }: LockRow) {
+  return {
+    cql: 'INSERT INTO picl_claims.operator_turns (name, owner, runner, work, at) VALUES (?, ?, ?, ?, ?) IF NOT EXISTS',
+    parameters: [NAME, owner, runner, work, at],
+  };
+}
+
+function takeOver({ owner, runner, work, at }: LockRow, seen: LockRow) {
+  return {
+    cql: 'UPDATE picl_claims.operator_turns SET owner = ?, runner = ?, work = ?, at = ? WHERE name = ? IF owner = ? AND at = ?',
+    parameters: [owner, runner, work, at, NAME, seen.owner, seen.at],
+  };
+}
+
+function heartbeat({ work, at }: Pick<LockRow, 'work' | 'at'>, owner: string) {
+  return {
+    cql: 'UPDATE picl_claims.operator_turns SET work = ?, at = ? WHERE name = ? IF owner = ?',
+    parameters: [work, at, NAME, owner],
+  };
+}

@@ -1,0 +1,123 @@
+/** Permanently removes a node, a witness or a lost region from the Cassandra cluster. */
+
+import {
+  KEYSPACES,
+  type PlannedNode,
+  replicationOf,
+  serialMajority,
+  servingRegions,
+} from '../../../../app/cassandra/admin/cluster-plan.ts';
+import { ClusterRefused, waitForCondition } from '../../../../app/cassandra/admin/gate.ts';
+import { dataCentresClause, readReplication } from '../../../../app/cassandra/admin/replication.ts';
+import { SYSTEM_KEYSPACES } from '../../../../app/cassandra/admin/steps/system-keyspaces.ts';
+import { activeFence, FENCES } from '../../../../app/storage/cassandra/fences.ts';
+import { awaitAgreement } from '../../../../app/storage/cassandra/schema-agreement.ts';
+import type { OperationContext } from '../operation.ts';
+import { repairAll } from '../repair/steps.ts';
+import { requireHealthyPeers } from '../require-healthy.ts';
+import { STEPS } from '../step-names.ts';
+import { runStep } from '../steps.ts';
+
+const LEAVE_MS_MAX = 12 * 3_600_000;
+
+/** @throws ClusterRefused if the node is the last in its rack or another node is unhealthy; GateClosed on a timeout. */
+export async function removeNode(node: PlannedNode, context: OperationContext): Promise<void> {
+  const { plan, hosts, lock } = context;
+  const others = plan.nodes.filter(({ name }) => name !== node.name);
+  const isLastOfRegion = !others.some(({ dataCentre }) => dataCentre === node.dataCentre);
+  assertRemovable(node, context, { others, isLastOfRegion });
+  await requireHealthyPeers(others, { ...context, name: node.name });
+  await lock?.record(`remove:leaving:${node.name}`);
+  // Dropping the witness is safe: an old quorum (4 of 7) overlaps every new quorum (4 of 6) on another replica.
+  if (isLastOfRegion) await dropReplicas(node.dataCentre, KEYSPACES, context);
+  const isAlive = (await hosts.ask(firstOf(others), 'status')).live.includes(node.address);
+  if (!isAlive && !isLastOfRegion) await repairAll(context, [node]);
+  await leave(node, { ...context, others, isAlive });
+  // Cassandra requires system_auth replicas in every data center that has a node, so drop these last.
+  if (isLastOfRegion) await dropReplicas(node.dataCentre, SYSTEM_KEYSPACES, context);
+  await runStep(STEPS.terminate(node.name), context, () => hosts.retire(node));
+  await lock?.record('');
+}
+
+/** @throws ClusterRefused unless the region is fenced, all its nodes are down, and all other nodes are healthy. */
+export async function removeRegion(region: string, context: OperationContext): Promise<void> {
+  const { plan, hosts, session } = context;
+  const lost = plan.nodes.filter(({ dataCentre }) => dataCentre === region);
+  const others = plan.nodes.filter((node) => !lost.includes(node));
+  // If the region is added again, the fence keeps its services from serving incomplete data.
+  if (activeFence(await session.read(FENCES), servingRegions(plan))?.region !== region)
+    throw new ClusterRefused(`${region} is not fenced: run picl-idp region fence ${region} first`);
+  await requireHealthyPeers(others, { ...context, name: region });
+  const { live } = await hosts.ask(firstOf(others), 'status');
+  const alive = lost.filter(({ address }) => live.includes(address)).map(({ name }) => name);
+  if (alive.length > 0)
+    throw new ClusterRefused(
+      `${region} is not lost, because peers see ${alive.join(', ')} up: use picl-idp ring replace for single nodes`,
+    );
+  // Three of the four replicas that accepted an LWT may be lost. Repair before the quorum shrinks, so that the fourth
+  // spreads the write. Without a global quorum, repair immediately afterwards instead.
+  const { left, needed } = serialMajority(replicationOf(plan, 'picl_claims'), region);
+  if (left >= needed) await repairAll(context, lost);
+  await dropReplicas(region, KEYSPACES, context);
+  if (left < needed) await repairAll(context, lost);
+  for (const node of lost) await leave(node, { ...context, others, isAlive: false });
+  await dropReplicas(region, SYSTEM_KEYSPACES, context);
+}
+
+function firstOf([other]: readonly PlannedNode[]): PlannedNode {
+  if (other === undefined) throw new ClusterRefused('cannot remove every node of the cluster');
+  return other;
+}
+
+function leave(
+  node: PlannedNode,
+  {
+    others,
+    isAlive,
+    ...context
+  }: OperationContext & { readonly others: readonly PlannedNode[]; readonly isAlive: boolean },
+): Promise<void> {
+  const { hosts, clock } = context;
+  const other = firstOf(others);
+  return runStep(STEPS.remove(node.name), context, (onWaiting) =>
+    waitForCondition({ what: `remove ${node.name}`, msMax: LEAVE_MS_MAX, clock, onWaiting }, async () => {
+      const views = await Promise.all(others.map((one) => hosts.ask(one, 'status')));
+      if (!views.some(({ members }) => members.includes(node.address))) return undefined;
+      const { state } = isAlive
+        ? await hosts.ask(node, 'leave')
+        : await hosts.ask(other, 'forget', { address: node.address });
+      return state === 'running' ? 'streaming its data to other nodes' : 'some peers still list the node';
+    }),
+  );
+}
+
+/** Each rack holds exactly one replica of every row, so its last node cannot be removed. */
+function assertRemovable(
+  node: PlannedNode,
+  { plan }: OperationContext,
+  { others, isLastOfRegion }: { readonly others: readonly PlannedNode[]; readonly isLastOfRegion: boolean },
+): void {
+  const region = plan.dataCentres.find(({ name }) => name === node.dataCentre);
+  if (isLastOfRegion && region?.holds === 'claims') return;
+  if (others.some(({ dataCentre, rack }) => dataCentre === node.dataCentre && rack === node.rack)) return;
+  throw new ClusterRefused(
+    `${node.name} is the only node in rack ${node.rack}, which holds one replica of ${node.dataCentre}: add another node to that rack first`,
+  );
+}
+
+async function dropReplicas(
+  dataCentre: string,
+  keyspaces: readonly string[],
+  { plan, session, clock }: OperationContext,
+): Promise<void> {
+  const nodes = plan.nodes.map(({ address }) => address);
+  const away = plan.nodes.filter((node) => node.dataCentre === dataCentre).map(({ address }) => address);
+  for (const keyspace of keyspaces) {
+    const found = await readReplication(session, keyspace);
+    if (found?.strategy !== 'data-centres' || !(dataCentre in found.replicas)) continue;
+    await awaitAgreement(session, { nodes, away, ...clock });
+    const { [dataCentre]: _gone, ...left } = found.replicas;
+    await session.change(`ALTER KEYSPACE ${keyspace} WITH replication = ${dataCentresClause(left)}`);
+  }
+  await awaitAgreement(session, { nodes, away, ...clock });
+}

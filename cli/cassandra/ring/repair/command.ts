@@ -1,0 +1,72 @@
+/** `picl-idp ring repair`: runs a full repair and prints its progress. */
+
+import type { ClusterPlan, PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
+import type { Endpoint, Output } from '../../../../app/cli/options.ts';
+import { requireSameMajorVersion } from '../../cluster/major-version.ts';
+import { findNode } from '../find-node.ts';
+import { runOperation } from '../operation.ts';
+import { type RepairProgress, repairCluster, waitForPeers } from './repair.ts';
+
+export interface RepairOptions {
+  readonly json: boolean;
+  readonly ring?: string;
+  readonly contact?: Endpoint;
+  readonly node?: string;
+  /** Skips what was repaired manually since this time, in ms. */
+  readonly begun?: number;
+}
+
+/** @throws the errors of `runOperation` and `repairRing`. */
+export async function repairAndPrint(
+  environment: string | undefined,
+  options: RepairOptions,
+  output: Output,
+): Promise<void> {
+  const { json, node: name, begun } = options;
+  const onProgress = (progress: RepairProgress) => output.log(json ? JSON.stringify(progress) : progressText(progress));
+  // A repair is always safe, so it needs no confirmation.
+  const unattended = { ...options, output, yes: true, dryRun: false, ask: async () => undefined };
+  await runOperation(environment, unattended, ({ target, plan, hosts, clock }) => {
+    const only = name === undefined ? undefined : findNode(plan, name);
+    const nodes = only === undefined ? plan.nodes : [only];
+    const begunAt = new Date(begun ?? clock.now()).toISOString();
+    const resume = `npx picl-idp ring repair ${target.named}${name === undefined ? '' : ` --node ${name}`} --begun ${begunAt}`;
+    return {
+      announcement: [...announcement(plan, only)],
+      resumeHint: [`If you interrupt this command, the node finishes its current repair. To resume: ${resume}`],
+      summary: () => ({ begunAt, nodes: nodes.map((node) => node.name) }),
+      beforeLock: async () => {
+        if (nodes[0] !== undefined) await waitForPeers(nodes[0], { plan, hosts, clock, onProgress });
+      },
+      onLockProgress: (state, detail) => onProgress({ node: 'the ring', keyspace: undefined, state, detail }),
+      run: async (context) => {
+        await requireSameMajorVersion(hosts, plan.nodes);
+        await repairCluster({ ...context, onProgress, only, since: begun });
+      },
+      outcome: () => 'repaired',
+    };
+  });
+}
+
+function* announcement({ name, nodes }: ClusterPlan, only: PlannedNode | undefined): Iterable<string> {
+  yield only === undefined
+    ? `${name}: repairing the primary ranges of ${nodes.length} Cassandra nodes, one node at a time`
+    : `${name}: repairing all ranges that ${only.name} replicates`;
+  yield 'The service stays available while every replica is read once. Expect one minute per node, plus one per GiB.';
+}
+
+function progressText({ node, keyspace, state, detail }: RepairProgress): string {
+  const what = keyspace === undefined ? node : `${node}: ${keyspace}`;
+  switch (state) {
+    case 'waiting':
+      return `${what}: waiting: ${detail}`;
+    case 'warning':
+      return `${what}: WARNING: ${detail}`;
+    case 'begun':
+      return `${what}: repairing`;
+    case 'already':
+      return `${what}: already repaired`;
+    case 'done':
+      return `${what}: done`;
+  }
+}

@@ -1,0 +1,26 @@
+/**
+ * Counts the writes that a node missed because of dropped hints. Peers' counters reset only on restart, so each repair
+ * records the counts that it covered.
+ */
+
+import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
+import type { NodeReport } from '../survey.ts';
+
+/** Returns the hints dropped for a node, keyed by peer name and start time, for example `ring-2/1798252338060`. */
+export function droppedHintsFor(
+  { address }: PlannedNode,
+  reports: readonly NodeReport[],
+): Readonly<Record<string, number>> {
+  return Object.fromEntries(
+    reports.flatMap(({ node, overview }) => {
+      const count = overview?.hintsNotKept?.[address] ?? 0;
+      return count === 0 ? [] : [[`${node.name}/${overview?.startedAt}`, count]];
+    }),
+  );
+}
+
+/** Returns the highest count on any one peer since the node's last manual repair started. */
+export function missedWritesOf({ node, overview }: NodeReport, reports: readonly NodeReport[]): number {
+  const counted = Object.entries(droppedHintsFor(node, reports));
+  return Math.max(0, ...counted.map(([counter, count]) => count - (overview?.hintsMadeUp?.[counter] ?? 0)));
+}

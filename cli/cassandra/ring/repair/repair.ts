@@ -1,0 +1,155 @@
+/** Runs a manual full repair, one node and one keyspace at a time. */
+
+import type { ClusterHosts } from '../../../../app/cassandra/admin/cluster-hosts.ts';
+import type { ClusterPlan, PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
+import type { CqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
+import { type Clock, ClusterRefused, waitForCondition } from '../../../../app/cassandra/admin/gate.ts';
+import type { NodeParameters } from '../../../../app/cassandra/node/commands/table.ts';
+import { surveyNodes } from '../survey.ts';
+import { droppedHintsFor } from './missed-writes.ts';
+import { type RepairQuery, repairedSince } from './repaired-since.ts';
+
+/** Claims come first, because they determine who can sign in. */
+const REPAIRED_KEYSPACES = ['picl_claims', 'picl', 'system_auth', 'system_distributed'];
+/** A region that was down for days has a lot of data to receive. */
+const KEYSPACE_MS_MAX = 12 * 3_600_000;
+/** Allows for a peer that is restarting. */
+const PEERS_TIMEOUT_MS = 900_000;
+/** Polling backs off, because a small cluster finishes in seconds and a large one takes much longer. */
+const INITIAL_POLL_MS = 250;
+const MAX_POLL_MS = 15_000;
+/** The polling delay adds at most 20% to a repair's duration. */
+const POLL_BACKOFF = 1.2;
+/**
+ * One dropped message fails the entire repair, and Cassandra drops messages if gossip changes while it serializes them.
+ */
+const ATTEMPTS_MAX = 3;
+/** This wait reason is not printed, because the start of the repair was already reported. */
+const RUNS = 'the repair is running';
+
+export interface RepairProgress {
+  readonly node: string;
+  /** Undefined for events about the entire node. */
+  readonly keyspace: string | undefined;
+  /** `already`: repaired since the `--begun` time. */
+  readonly state: 'waiting' | 'warning' | 'begun' | 'already' | 'done';
+  readonly detail?: string;
+}
+
+interface RepairContext {
+  readonly plan: ClusterPlan;
+  readonly hosts: ClusterHosts;
+  readonly session: Pick<CqlSession, 'read'>;
+  /** Repairs all ranges of this node. @default - the primary ranges of every node */
+  readonly only: PlannedNode | undefined;
+  /** Skips what was repaired manually since this time, in ms. @default - skips nothing */
+  readonly since: number | undefined;
+  /** Skips replicas that are down. @default false, so the repair fails if one is down */
+  readonly withoutAway?: boolean;
+  readonly clock: Clock;
+  readonly onProgress: (progress: RepairProgress) => void;
+}
+
+/**
+ * @throws ClusterRefused if a repair fails three times or its node restarts; GateClosed if a node stays down for 15
+ * minutes.
+ */
+export async function repairCluster(context: RepairContext): Promise<void> {
+  const { plan, hosts, only, onProgress } = context;
+  const nodes = only === undefined ? plan.nodes : [only];
+  // Only an uninterrupted repair with all replicas is certain to cover the hints dropped so far.
+  const isComplete = context.since === undefined && context.withoutAway !== true;
+  const before = isComplete ? await surveyNodes(hosts, plan.nodes) : [];
+  for (const node of nodes) {
+    await waitForPeers(node, context);
+    const { keyspaces } = await hosts.ask(node, 'status');
+    for (const keyspace of REPAIRED_KEYSPACES.filter((name) => keyspaces.includes(name)))
+      await repairKeyspace(node, keyspace, context);
+    if (context.withoutAway !== true) await hosts.ask(node, 'repair-note');
+    onProgress({ node: node.name, keyspace: undefined, state: 'done' });
+  }
+  for (const node of nodes) {
+    const hintsMadeUp = droppedHintsFor(node, before);
+    if (Object.keys(hintsMadeUp).length > 0) await hosts.ask(node, 'repair-note-hints', { hintsMadeUp });
+  }
+}
+
+/** Waits until the node sees all its peers, because a repair fails if a replica is down. */
+export async function waitForPeers(
+  node: PlannedNode,
+  { plan, hosts, clock, onProgress }: Pick<RepairContext, 'plan' | 'hosts' | 'clock' | 'onProgress'>,
+): Promise<void> {
+  const onWaiting = (detail: string) => onProgress({ node: node.name, keyspace: undefined, state: 'waiting', detail });
+  await waitForCondition({ what: `repair ${node.name}`, msMax: PEERS_TIMEOUT_MS, clock, onWaiting }, async () => {
+    const { live } = await hosts.ask(node, 'status');
+    const down = plan.nodes.filter(({ address }) => !live.includes(address)).map(({ name }) => name);
+    return down.length === 0 ? undefined : `${node.name} does not see ${down.join(', ')} up`;
+  });
+}
+
+async function repairKeyspace(node: PlannedNode, keyspace: string, context: RepairContext): Promise<void> {
+  const { hosts, session, only, since, withoutAway = false, clock, onProgress } = context;
+  const ranges = only === undefined ? 'primary' : 'own';
+  const report = (state: RepairProgress['state'], detail?: string) =>
+    onProgress({ node: node.name, keyspace, state, ...(detail === undefined ? {} : { detail }) });
+  const waits = { what: `repair ${keyspace} of ${node.name}`, msMax: KEYSPACE_MS_MAX, clock: withBackoff(clock) };
+  const onWaiting = (detail: string) => {
+    if (detail !== RUNS) report('waiting', detail);
+  };
+  if (since !== undefined) {
+    const asked: RepairQuery = { keyspace, address: node.address, ranges, since };
+    await waitForCondition({ ...waits, onWaiting }, async () =>
+      (await repairedSince(session, asked)) === 'running' ? 'an earlier repair is still running' : undefined,
+    );
+    if ((await repairedSince(session, asked)) === 'done') return report('already');
+  }
+  report('begun');
+  const request = { keyspace, what: 'rows', ranges, ...(withoutAway ? { withoutAway } : {}) } as const;
+  for (let attempt = 1; ; attempt += 1) {
+    const failure = await tryRepair(node, request, { hosts, waits: { ...waits, onWaiting } });
+    if (failure === undefined) return report('done');
+    if (attempt === ATTEMPTS_MAX) throw notRepaired(node, keyspace, failure);
+    report('waiting', `retrying: ${failure}`);
+  }
+}
+
+/**
+ * @returns the failure message, or undefined on success.
+ * @throws ClusterRefused if Cassandra restarted. The command must then be rerun, to check the node's new state.
+ */
+async function tryRepair(
+  node: PlannedNode,
+  request: NodeParameters<'repair-begin'>,
+  { hosts, waits }: { readonly hosts: ClusterHosts; readonly waits: Parameters<typeof waitForCondition>[0] },
+): Promise<string | undefined> {
+  const { number, startedAt } = await hosts.ask(node, 'repair-begin', request);
+  if (number === 0) return undefined;
+  let failure: string | undefined;
+  await waitForCondition(waits, async () => {
+    const status = await hosts.ask(node, 'repair-look', { number });
+    const isLost = startedAt === undefined ? status.state === 'unknown' : status.startedAt !== startedAt;
+    if (isLost) throw notRepaired(node, request.keyspace, 'Cassandra restarted during the repair');
+    // Remove the long list of token ranges from the message.
+    if (status.state === 'failed') failure = status.said.replace(/ for range \[.*\]\]/, '');
+    // The state is `unknown` while the repair is queued.
+    return status.state === 'running' || status.state === 'unknown' ? RUNS : undefined;
+  });
+  return failure;
+}
+
+function notRepaired({ name }: PlannedNode, keyspace: string, why: string): ClusterRefused {
+  return new ClusterRefused(`the repair of ${keyspace} on ${name} failed: ${why}`);
+}
+
+/** Wraps a clock so that its sleeps back off exponentially. */
+function withBackoff(clock: Clock): Clock {
+  let ms = INITIAL_POLL_MS;
+  return {
+    now: clock.now,
+    sleep: (asked) => {
+      const next = ms;
+      ms = Math.min(Math.ceil(POLL_BACKOFF * ms), Math.max(asked, MAX_POLL_MS));
+      return clock.sleep(next);
+    },
+  };
+}

@@ -1,0 +1,67 @@
+/** Repair steps that the other `ring` commands use. */
+
+import { type ClusterPlan, type PlannedNode, servingRegions } from '../../../../app/cassandra/admin/cluster-plan.ts';
+import type { CqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
+import { waitForCondition } from '../../../../app/cassandra/admin/gate.ts';
+import { STEPS, type StepName } from '../step-names.ts';
+import { runStep, type StepContext } from '../steps.ts';
+import { type RepairProgress, repairCluster } from './repair.ts';
+
+type RepairStepContext = StepContext & { readonly session: Pick<CqlSession, 'read'> };
+
+/** An instance takes minutes to terminate, and peers need about 20 s more to mark it down. */
+const MARK_DOWN_TIMEOUT_MS = 600_000;
+
+/** Repairs every range that a node replicates. */
+export function repairNode(step: StepName, only: PlannedNode, context: RepairStepContext): Promise<void> {
+  return runStep(step, context, (onWaiting) =>
+    repairCluster({ ...context, only, since: undefined, onProgress: toWaitMessages(onWaiting) }),
+  );
+}
+
+/**
+ * Repairs all data and Paxos state. A write may have reached only two of three replicas. If one of those is lost, the
+ * repair copies the write to the third.
+ * @param lost nodes to exclude.
+ */
+export function repairAll(context: RepairStepContext, lost: readonly PlannedNode[] = []): Promise<void> {
+  const { hosts, clock } = context;
+  const plan = { ...context.plan, nodes: context.plan.nodes.filter((node) => !lost.includes(node)) };
+  const withoutAway = lost.length > 0;
+  return runStep(withoutAway ? STEPS.repairOthers : STEPS.repairAll, context, async (onWaiting) => {
+    // A repair would wait for a dead node that is still marked up, and then fail.
+    for (const { name, address } of lost) {
+      await waitForCondition(
+        { what: `${name} marked as down`, msMax: MARK_DOWN_TIMEOUT_MS, clock, onWaiting },
+        async () => {
+          const views = await Promise.all(plan.nodes.map((other) => hosts.ask(other, 'status')));
+          return views.some(({ live }) => live.includes(address)) ? `peers still see ${name} up` : undefined;
+        },
+      );
+    }
+    for (const only of findIntactRack(context.plan, lost))
+      await repairCluster({
+        ...context,
+        plan,
+        only,
+        since: undefined,
+        withoutAway,
+        onProgress: toWaitMessages(onWaiting),
+      });
+  });
+}
+
+/** Returns the nodes of one rack that has lost none. Together they hold one replica of every row. */
+function findIntactRack(plan: ClusterPlan, lost: readonly PlannedNode[]): readonly PlannedNode[] {
+  const serving = plan.nodes.filter(({ dataCentre }) => servingRegions(plan).includes(dataCentre));
+  const racks = Map.groupBy(serving, ({ dataCentre, rack }) => `${dataCentre} ${rack}`);
+  return [...racks.values()].find((nodes) => !nodes.some((node) => lost.includes(node))) ?? [];
+}
+
+/** Converts repair progress to wait messages that name the current keyspace. */
+function toWaitMessages(onWaiting: (detail: string) => void): (progress: RepairProgress) => void {
+  return ({ node, keyspace, state, detail }) => {
+    if (keyspace !== undefined && state === 'begun') onWaiting(`${keyspace} of ${node} is compared`);
+    else if (state === 'waiting') onWaiting(detail ?? '');
+  };
+}

@@ -1,0 +1,85 @@
+/**
+ * Rebuilds a Cassandra node that lost its data. It keeps its name and address, and streams its data before it serves
+ * reads.
+ */
+
+import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
+import type { CqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
+import { ClusterRefused } from '../../../../app/cassandra/admin/gate.ts';
+import type { Admission } from '../../../../app/cassandra/node/configuration/admit.ts';
+import { explain } from '../../../../app/cli/explain.ts';
+import { joinNode } from '../join-node.ts';
+import type { OperationContext } from '../operation.ts';
+import { repairAll, repairNode } from '../repair/steps.ts';
+import { requireHealthyPeers } from '../require-healthy.ts';
+import { wasInterruptedAt } from '../resume-state.ts';
+import { STEPS } from '../step-names.ts';
+import { runStep } from '../steps.ts';
+import { describeUnhealthy } from '../survey.ts';
+
+export interface ReplaceContext extends Omit<OperationContext, 'session'> {
+  readonly node: PlannedNode;
+  readonly session: Pick<CqlSession, 'read'>;
+  /** Whether to first replace a lost or corrupt volume with an empty one. */
+  readonly newVolume: boolean;
+}
+
+const STAGES = ['pre-repair', 'streaming', 'post-repair'] as const;
+type Stage = (typeof STAGES)[number];
+
+/**
+ * Resumable: progress is derived from the resume state and the node's volume.
+ * @throws ClusterRefused if another node is unhealthy or this node still has data; GateClosed on a timeout.
+ */
+export async function replaceNode(context: ReplaceContext): Promise<void> {
+  const { plan, node, newVolume, hosts, lock } = context;
+  const stateAt = (stage: Stage) => `replace:${stage}:${node.name}` as const;
+  const others = plan.nodes.filter(({ name }) => name !== node.name);
+  await requireHealthyPeers(others, { ...context, name: node.name });
+  const recorded = STAGES.find((stage) => wasInterruptedAt(lock, stateAt(stage)));
+  const resumeAt = recorded !== undefined && (await isLostAgain(context)) ? undefined : recorded;
+  if (resumeAt === undefined || resumeAt === 'pre-repair') {
+    const volume = await inspectVolume(context);
+    if (volume !== 'joining') {
+      await lock?.record(stateAt('pre-repair'));
+      if (newVolume && volume !== 'empty')
+        await runStep(STEPS.replaceVolume(node.name), context, () => hosts.newVolume(node));
+      // Repair only after the node has stopped. Otherwise a write that it acknowledged could be left with one replica.
+      await repairAll(context, [node]);
+    }
+  }
+  if (resumeAt !== 'post-repair') {
+    await lock?.record(stateAt('streaming'));
+    await joinNode(node, context, {
+      mode: 'replace',
+      members: plan.nodes,
+      mayHaveJoined: resumeAt === 'streaming',
+    });
+  }
+  await lock?.record(stateAt('post-repair'));
+  await repairNode(STEPS.postRepair(node.name), node, context);
+  await lock?.record('');
+}
+
+/** The resume state may be months old, and the node may have lost its data again since. */
+async function isLostAgain({ node, newVolume, hosts }: ReplaceContext): Promise<boolean> {
+  const volume = await hosts.admit(node).catch(() => undefined);
+  if (volume === 'empty') return true;
+  return newVolume && volume !== 'joining' && (await describeUnhealthy(hosts, [node])) !== undefined;
+}
+
+/** @throws ClusterRefused unless the volume is empty, is still streaming, or will be replaced. */
+async function inspectVolume({ node, newVolume, hosts }: ReplaceContext): Promise<Admission | 'unknown' | undefined> {
+  let why = `${node.name} still has data`;
+  try {
+    const volume = await hosts.admit(node);
+    // An abandoned restore also reports `joining`, but has no stream to resume.
+    const isRestoring = volume === 'joining' && (await hosts.ask(node, 'restore-look')).stage !== 'none';
+    if (isRestoring && newVolume) return 'restored';
+    if (volume === 'empty' || (volume === 'joining' && !isRestoring) || newVolume) return volume;
+  } catch (error) {
+    if (newVolume) return undefined;
+    why = `cannot inspect the volume of ${node.name}: ${explain(error)}`;
+  }
+  throw new ClusterRefused(`${why}; pass --new-volume to replace the volume anyway`);
+}

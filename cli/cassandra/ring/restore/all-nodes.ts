@@ -1,0 +1,123 @@
+/**
+ * Restores all nodes from one backup set. Old and restored nodes never run together, because the old ones would
+ * replicate the changes being undone.
+ */
+
+import type { ClusterPlan, PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
+import { ClusterRefused } from '../../../../app/cassandra/admin/gate.ts';
+import { MAX_DOWNTIME_DAYS } from '../../../../app/cassandra/node/configuration/volume.ts';
+import { joinNode } from '../join-node.ts';
+import { STEPS } from '../step-names.ts';
+import { awaitStep, type StepContext } from '../steps.ts';
+import { describeUnhealthy, statusAtStart } from '../survey.ts';
+import { type BackupSet, requireBackupQuorum } from './backup-sets.ts';
+import { isAtStage, prepareVolumes, type RestoreState, readRestoreState, switchVolume } from './volumes.ts';
+
+export interface RestoreContext extends StepContext {
+  /**
+   * Locks services out of the old cluster. `wasClosed` means that one region already has its restored volumes and
+   * cannot be queried.
+   */
+  readonly close: (how: { readonly wasClosed: boolean }) => Promise<void>;
+  /** Reopens the restored cluster once all its nodes are up. */
+  readonly open: (plan: ClusterPlan) => Promise<void>;
+}
+
+/**
+ * Resumable: progress is derived from the volumes.
+ * @throws ClusterRefused if a node cannot be restored; GateClosed on a timeout.
+ */
+export async function restoreCluster(set: Pick<BackupSet, 'at' | 'backups'>, context: RestoreContext): Promise<void> {
+  const { plan, hosts, onProgress } = context;
+  await switchVolumes(set.backups, context);
+  const restored = await discardStaleBackups(set, context);
+  await Promise.all(restored.map((node) => hosts.admit(node, 'restore-ring')));
+  await awaitStep(STEPS.startRestored, context, async () => {
+    for (const node of restored)
+      await statusAtStart(hosts, node).catch((cause: unknown) => Promise.reject(new Error(node.name, { cause })));
+    return describeUnhealthy(hosts, restored);
+  });
+  const nodes = await membersOf(restored, context);
+  const empty = nodes.filter((node) => !restored.includes(node));
+  requireBackupQuorum(plan, { backedUp: restored.map(({ name }) => name), without: empty.map(({ name }) => name) });
+  const together = [...restored];
+  for (const node of empty) {
+    together.push(node);
+    await joinNode(node, context, { mode: 'replace', members: together, mayHaveJoined: true });
+  }
+  const dataCentres = plan.dataCentres.filter(({ name }) => nodes.some(({ dataCentre }) => dataCentre === name));
+  await context.open({ ...plan, dataCentres, nodes });
+  await Promise.all(nodes.map((node) => hosts.ask(node, 'restore-end')));
+  for (const { name } of plan.nodes.filter((node) => !nodes.includes(node)))
+    onProgress({
+      step: name,
+      title: name,
+      state: 'warning',
+      detail: 'this node was added after the backup: run picl-idp ring add to add it again',
+    });
+}
+
+async function switchVolumes(backups: BackupSet['backups'], context: RestoreContext): Promise<void> {
+  const seen = await Promise.all(
+    context.plan.nodes.map(async (node) => ({
+      node,
+      backup: backups.get(node.name),
+      volume: await readRestoreState(node, context),
+    })),
+  );
+  const usesOtherBackup = seen.some(
+    ({ volume, backup }) => volume.stage === 'restore-ring' && volume.backup !== backup?.id,
+  );
+  // The first node is admitted only when all have their volumes.
+  const hasStarted = !usesOtherBackup && seen.some(({ volume }) => volume.stage === 'restore-ring');
+  const regionsWith = (matches: (volume: RestoreState) => boolean) =>
+    context.plan.dataCentres.filter(
+      ({ name, holds, replicationFactor }) =>
+        holds === 'everything' &&
+        2 * seen.filter(({ node, volume }) => node.dataCentre === name && matches(volume)).length > replicationFactor,
+    );
+  const mayServe = regionsWith(({ stage }) => stage !== 'waits' && stage !== 'no volume').length > 0;
+  const lacking = seen.filter(({ volume, backup }) =>
+    hasStarted ? backup !== undefined && volume.backup !== backup.id : !isAtStage(volume, backup, 'waits'),
+  );
+  // First, so that the cluster keeps serving if any volume cannot be created.
+  await prepareVolumes(lacking, context);
+  // Otherwise an earlier run has closed the old cluster, and too few of its nodes remain to query.
+  if (!hasStarted && (mayServe || !seen.some(({ volume }) => volume.stage === 'waits')))
+    await context.close({ wasClosed: regionsWith(({ stage }) => stage === 'waits').length > 0 });
+  await Promise.all(lacking.map(({ node, backup }) => switchVolume(node, backup, context)));
+}
+
+/**
+ * Switches a node to an empty volume if its snapshot was taken while it was empty, streaming, or down for too long.
+ * @returns the nodes whose backups are usable.
+ */
+async function discardStaleBackups(
+  { at, backups }: Pick<BackupSet, 'at' | 'backups'>,
+  context: StepContext,
+): Promise<readonly PlannedNode[]> {
+  const nodes = context.plan.nodes.filter(({ name }) => backups.has(name));
+  const times = await Promise.all(nodes.map(async (node) => (await context.hosts.ask(node, 'restore-look')).memberAt));
+  const oldest = Math.max(1, Math.min(at, Math.max(...times)) - MAX_DOWNTIME_DAYS * 86_400_000);
+  const stale = nodes.filter((_, index) => (times[index] ?? 0) < oldest);
+  await prepareVolumes(
+    stale.map((node) => ({ node, backup: undefined })),
+    context,
+  );
+  await Promise.all(stale.map((node) => switchVolume(node, undefined, context)));
+  return nodes.filter((node) => !stale.includes(node));
+}
+
+/** Returns the planned nodes that were members at backup time. @throws ClusterRefused if there were other members. */
+async function membersOf(
+  restored: readonly PlannedNode[],
+  { plan, hosts }: StepContext,
+): Promise<readonly PlannedNode[]> {
+  const statuses = await Promise.all(restored.map((node) => hosts.ask(node, 'status')));
+  const members = new Set(statuses.flatMap((status) => status.members));
+  const unplanned = [...members].filter((member) => !plan.nodes.some(({ address }) => address === member));
+  if (unplanned.length === 0) return plan.nodes.filter(({ address }) => members.has(address));
+  throw new ClusterRefused(
+    `the backed-up cluster had nodes at ${unplanned.join(', ')}: restore their entries in regions/, deploy, and run this command again`,
+  );
+}

@@ -1,0 +1,123 @@
+/** Checks the regions' journals for gaps, and appends the last events that dbwriters had not yet written. */
+
+import { explain } from '../../../../app/cli/explain.ts';
+import type { CassandraClient } from '../../../../app/storage/cassandra/client.ts';
+import { textOf } from '../../../../app/storage/cassandra/columns.ts';
+import { createEventFeed, cursorAt } from '../../../../app/storage/cassandra/events.ts';
+import { STATEMENTS } from '../../../../app/storage/cassandra/statements.ts';
+import { entriesOf } from '../../../../app/storage/journal/entries.ts';
+import { JOURNAL_READER, openJournal } from '../../../../app/storage/journal/journal.ts';
+import { JOURNAL_DAYS } from '../../../../lib/names.ts';
+import type { ClusterTarget } from '../../cluster/target.ts';
+import type { NodeProblem } from '../status/needs.ts';
+import { withStore } from './operator-store.ts';
+
+const DAY_MS = 86_400_000;
+/** Dbwriters write a heartbeat every five minutes. */
+const STALE_AFTER_MS = 3_600_000;
+/** Dbwriters can fill a gap from the event feed, which retains a month. */
+const MAX_GAP_MS = 28 * DAY_MS;
+const EVENTS_AT_ONCE = 500;
+
+interface Summary {
+  /** Time of the last entry, in ms. */
+  readonly until: number;
+  /** Both counts are of distinct accounts. */
+  readonly deletions: number;
+  readonly passwords: number;
+  /** The journal starts after `from`, perhaps because it replaced a lost one. Only the feed has the earlier events. */
+  readonly isYounger: boolean;
+}
+
+/**
+ * Summarizes a journal from the time `from`, in ms. @returns undefined if it has a gap that the feed can no longer
+ * fill.
+ */
+export async function readSummary(
+  place: string,
+  { from, now }: { readonly from: number; readonly now: number },
+): Promise<Summary | undefined> {
+  if (now - from > (JOURNAL_DAYS - 1) * DAY_MS) return undefined;
+  const since = from - STALE_AFTER_MS;
+  // Entries can be duplicated.
+  const [deleted, changed] = [new Set<string>(), new Set<string>()];
+  let until = 0;
+  const beats: number[] = [];
+  for await (const entry of openJournal(place).read(since)) {
+    const { kind, at } = entry;
+    if (kind === 'heartbeat' && at >= since) beats.push(at);
+    until = Math.max(until, at);
+    if (at >= from && entry.kind === 'delete') deleted.add(entry.uid);
+    if (at >= from && 'generation' in entry) changed.add(entry.uid);
+  }
+  const [first, ...later] = beats.sort((one, other) => one - other);
+  if (first === undefined) return undefined;
+  const isYounger = first > from;
+  const gaps = isYounger ? [now - from] : [...later, now].map((at, index) => at - (beats[index] ?? at));
+  if (gaps.some((ms) => ms > MAX_GAP_MS)) return undefined;
+  return { until, deletions: deleted.size, passwords: changed.size, isYounger };
+}
+
+/** Reports the regions whose journal is stale or unreadable, which would block a restore. */
+export async function findStaleJournals(
+  { journals }: Pick<ClusterTarget, 'journals'>,
+  now: number,
+): Promise<readonly NodeProblem[]> {
+  const needs: NodeProblem[] = [];
+  for (const [region, place] of journals) {
+    const what = await readSummary(place, { from: now, now }).then(
+      (summary) => (summary === undefined ? 'has not written its journal for an hour' : undefined),
+      (error: unknown) => `has a journal that cannot be read: ${explain(error)}`,
+    );
+    if (what !== undefined) needs.push({ node: region, what, remedy: 'docs/ring-restore.md, The journal' });
+  }
+  return needs;
+}
+
+/**
+ * Appends each region's remaining feed events to its journal.
+ * @param from time of the backup, in ms.
+ * @throws StoreUnavailable; Error if events may be missing.
+ */
+export async function completeJournals(target: ClusterTarget, from: number): Promise<void> {
+  const starts = new Map<string, string>();
+  for (const [region, place] of target.journals) {
+    // If the journal is unreadable, the append below fails too and reports the error.
+    const summary = await readSummary(place, { from, now: Date.now() }).catch(() => undefined);
+    if (summary?.isYounger !== false) starts.set(region, cursorAt(from - STALE_AFTER_MS));
+  }
+  // Read at LOCAL_QUORUM first, so that those events are saved even if another region is down.
+  for (const reading of [(client: CassandraClient) => client, withStrictReads])
+    for (const [region, place] of target.journals)
+      await withStore(target, region, (_store, client) =>
+        copyFeed(reading(client), { region, place, start: starts.get(region) }),
+      );
+}
+
+/** @param start a feed cursor, or undefined to continue from the dbwriters' position. */
+async function copyFeed(
+  client: CassandraClient,
+  { region, place, start }: { readonly region: string; readonly place: string; readonly start: string | undefined },
+): Promise<void> {
+  const journal = openJournal(place);
+  const feed = createEventFeed({ client, region, now: Date.now, stepMsMax: 0 });
+  const [reader] = await client.read(STATEMENTS.readFeedReader, { region, reader: JOURNAL_READER });
+  let cursor = start ?? (textOf(reader, 'cursor') || undefined);
+  do {
+    const events = await feed.after(cursor, EVENTS_AT_ONCE);
+    await journal.append(entriesOf(events));
+    cursor = events.at(-1)?.cursor;
+  } while (cursor !== undefined);
+}
+
+/** Reads events at EACH_QUORUM. Wraps errors, because the feed would silently treat StoreUnavailable as its end. */
+function withStrictReads(client: CassandraClient): CassandraClient {
+  const fail = (cause: unknown) => Promise.reject(new Error('the event feed could only be read in part', { cause }));
+  const everywhere: readonly string[] = [STATEMENTS.eventHoursFrom, STATEMENTS.eventsAfter];
+  return {
+    ...client,
+    read: (cql, values, options) =>
+      client.read(cql, values, everywhere.includes(cql) ? { confirmed: 'each-quorum' } : options).catch(fail),
+    write: (cql, values) => client.write(cql, values).catch(fail),
+  };
+}

@@ -1,0 +1,60 @@
+/** Applies journal entries to restored accounts. Replay is idempotent and independent of order. */
+
+import type { JournalEntry } from '../../../../app/storage/journal/entries.ts';
+import type { AccountStore } from '../../../../app/storage/ports.ts';
+import { FORCED_RESET_SALT } from '../../../../app/storage/records.ts';
+import { type CredentialOperations, revokeServiceCredentials } from '../../../../app/storage/revoke-credentials.ts';
+
+interface ReplayDeps {
+  readonly store: CredentialOperations &
+    Pick<AccountStore, 'sealedAccountByUid' | 'deleteAccount' | 'markVerified' | 'setPassword'>;
+  readonly accountsHost: string;
+  readonly now: () => number;
+}
+
+export type Replayed = 'deleted' | 'verified' | 'mustReset';
+
+/**
+ * @returns the change made, or undefined if the backup already has it or lacks the account. @throws StoreUnavailable
+ */
+export async function replayEntry(
+  entry: JournalEntry,
+  { store, accountsHost, now }: ReplayDeps,
+): Promise<Replayed | undefined> {
+  if (entry.kind === 'heartbeat') return undefined;
+  const details: Record<string, number> = 'generation' in entry ? { generation: entry.generation } : {};
+  // Clients may still hold certificates and access tokens that were issued before this event.
+  await revokeServiceCredentials(store, { ...entry, details }, accountsHost);
+  const account = await store.sealedAccountByUid(entry.uid, { clientAddress: 'operator' });
+  if (account === undefined) return undefined;
+  const events = [] as const;
+  switch (entry.kind) {
+    case 'delete': {
+      // Publish the event again. Attached services may have missed the last deletions, and would otherwise keep those
+      // users' data.
+      const deleteEvents = [{ kind: 'delete', uid: entry.uid, at: entry.at, details }] as const;
+      // Use the current time, so that the deletion marker outlives a backup taken during the restore.
+      const deleted = await store.deleteAccount(account, {
+        deadAt: now(),
+        onlyUnverified: false,
+        events: deleteEvents,
+      });
+      return deleted === 'deleted' ? deleted : undefined;
+    }
+    case 'verified':
+      // If the account stayed unverified, anyone could replace it by signing up with its email address.
+      if (account.verified) return undefined;
+      return (await store.markVerified(account, { unlock: false, events })) === 'verified' ? 'verified' : undefined;
+    case 'reset':
+    case 'passwordChange': {
+      const { generation, keysChangedAt, verifierVersion, sealedSecrets, authSalt } = account;
+      if (generation >= entry.generation || authSalt === FORCED_RESET_SALT) return undefined;
+      // Keep the generation, because the encryption of the keys depends on it. Nothing is signed for the account until
+      // a reset assigns a new, time-based generation.
+      const password = { generation, keysChangedAt, verifierVersion, sealedSecrets, authSalt: FORCED_RESET_SALT };
+      return (await store.setPassword(account, { seenGeneration: generation, password, events })) === 'set'
+        ? 'mustReset'
+        : undefined;
+    }
+  }
+}

@@ -1,0 +1,108 @@
+/** Creates, switches and inspects node volumes during a restore. Each volume records its restore stage. */
+
+import { type ClusterHosts, CommandUnknown } from '../../../../app/cassandra/admin/cluster-hosts.ts';
+import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
+import { ClusterRefused, waitForCondition } from '../../../../app/cassandra/admin/gate.ts';
+import type { NodeResult } from '../../../../app/cassandra/node/commands/table.ts';
+import { explain } from '../../../../app/cli/explain.ts';
+import type { Backup } from '../../cluster/target.ts';
+import { STEPS } from '../step-names.ts';
+import { INSTANCE_TIMEOUT_MS, runStep, type StepContext } from '../steps.ts';
+
+export type RestoreState = NodeResult<'restore-look'>;
+
+/**
+ * Reads a node's restore state, starting its instance if necessary.
+ * @throws ClusterRefused if the node's release would start on a backup without admission.
+ */
+export async function readRestoreState(
+  node: PlannedNode,
+  { hosts, clock, onProgress }: StepContext,
+): Promise<RestoreState> {
+  const step = STEPS.inspectVolume(node.name);
+  const onWaiting = (detail: string) => onProgress({ ...step, state: 'waiting', detail });
+  await waitForCondition({ what: step.title, msMax: INSTANCE_TIMEOUT_MS, clock, onWaiting }, async () => {
+    await hosts.ask(node, 'restore-look').catch(async (error: unknown) => {
+      if (error instanceof CommandUnknown)
+        throw new ClusterRefused(
+          `the release on ${node.name} would serve from a backup immediately: deploy a Cassandra image built from this version, and terminate the instance`,
+        );
+      await hosts.raise(node);
+      throw error;
+    });
+    return undefined;
+  });
+  return hosts.ask(node, 'restore-look');
+}
+
+interface WantedVolume {
+  readonly node: PlannedNode;
+  /** Undefined for an empty volume. */
+  readonly backup: Backup | undefined;
+}
+
+/** Creates the nodes' next volumes without stopping a node. @throws Error that names each volume that could not be created. */
+export async function prepareVolumes(wanted: readonly WantedVolume[], context: StepContext): Promise<void> {
+  const { hosts } = context;
+  if (hosts.prepareVolume === undefined || wanted.length === 0) return;
+  await runStep(STEPS.createVolumes(wanted.map(({ node }) => node.name).join(', ')), context, async () => {
+    const results = await Promise.allSettled(wanted.map(({ node, backup }) => hosts.prepareVolume?.(node, backup?.id)));
+    const errors = results.flatMap((result) => (result.status === 'rejected' ? [explain(result.reason)] : []));
+    if (errors.length > 0) throw new Error(errors.join('\n'));
+  });
+}
+
+/**
+ * Switches a node to a new volume, and waits until its new instance is ready for admission.
+ * @param backup undefined for an empty volume.
+ */
+export function switchVolume(node: PlannedNode, backup: Backup | undefined, context: StepContext): Promise<void> {
+  const { hosts, clock } = context;
+  const step = backup === undefined ? STEPS.attachEmpty(node.name) : STEPS.attachBackup(node.name, backup.id);
+  return runStep(step, context, async (onWaiting) => {
+    // The launch template may have an older release. Check the next instance before it gets the backup.
+    if (!(await hosts.machine(node)).isCurrent) {
+      await hosts.renew(node);
+      await waitForCondition({ what: step.title, msMax: INSTANCE_TIMEOUT_MS, clock, onWaiting }, async () =>
+        (await hosts.machine(node)).isCurrent ? undefined : 'the old instance is terminating',
+      );
+      await readRestoreState(node, context);
+    }
+    await hosts.newVolume(node, backup?.id);
+    await waitForCondition({ what: step.title, msMax: INSTANCE_TIMEOUT_MS, clock, onWaiting }, async () => {
+      const isThere =
+        backup === undefined
+          ? (await hosts.admit(node)) === 'empty'
+          : isAtStage(await hosts.ask(node, 'restore-look'), backup, 'waits');
+      return isThere ? undefined : 'the new volume is not attached yet';
+    });
+  });
+}
+
+/** Whether the volume was created from the backup and is at one of the given stages. */
+export function isAtStage(
+  volume: RestoreState,
+  backup: Backup | undefined,
+  ...stages: readonly RestoreState['stage'][]
+): boolean {
+  return volume.backup === backup?.id && stages.includes(volume.stage);
+}
+
+/** @throws ClusterRefused if a full restore is unfinished; Error if a node does not respond. */
+export async function refuseHalfRestored(
+  hosts: Pick<ClusterHosts, 'ask'>,
+  nodes: readonly PlannedNode[],
+): Promise<void> {
+  const stageOf = (node: PlannedNode) =>
+    hosts.ask(node, 'restore-look').then(
+      ({ stage }) => stage,
+      (error: unknown) => {
+        if (error instanceof CommandUnknown) return 'none';
+        throw error;
+      },
+    );
+  if (!(await Promise.all(nodes.map(stageOf))).includes('restore-ring')) return;
+  throw new ClusterRefused(
+    'the cluster is half restored and stays closed to services, because it has revoked credentials: run picl-idp ring restore again to finish',
+  );
+}

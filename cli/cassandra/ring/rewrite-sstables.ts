@@ -1,0 +1,29 @@
+/** Runs `cleanup` or `upgradesstables` on a live node, one keyspace at a time. */
+
+import { KEYSPACES, type PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
+import { waitForCondition } from '../../../app/cassandra/admin/gate.ts';
+import { STEPS } from './step-names.ts';
+import { runStep, type StepContext } from './steps.ts';
+
+const KEYSPACE_MS_MAX = 12 * 3_600_000;
+
+export function rewriteSstables(
+  node: PlannedNode,
+  command: 'cleanup' | 'upgrade-files',
+  context: StepContext,
+): Promise<void> {
+  const { hosts, clock } = context;
+  const step = command === 'cleanup' ? STEPS.cleanup(node.name) : STEPS.upgradeSstables(node.name);
+  return runStep(step, context, async (onWaiting) => {
+    const { keyspaces } = await hosts.ask(node, 'status');
+    // An upgrade includes the system keyspaces, which have old SSTables too. They are too small to need cleanup.
+    const rewritten = command === 'cleanup' ? KEYSPACES.filter((name) => keyspaces.includes(name)) : keyspaces;
+    for (const keyspace of rewritten) {
+      const what = `${keyspace} of ${node.name}`;
+      await waitForCondition({ what, msMax: KEYSPACE_MS_MAX, clock, onWaiting }, async () => {
+        const { state } = await hosts.ask(node, command, { keyspace });
+        return state === 'done' ? undefined : `rewriting ${what}`;
+      });
+    }
+  });
+}

@@ -1,0 +1,149 @@
+/** Rolling restart. Each node must rejoin, be seen by all peers and receive its hints before the next one stops. */
+
+import type { ClusterHosts } from '../../../../app/cassandra/admin/cluster-hosts.ts';
+import type { ClusterPlan, PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
+import { type Clock, ClusterRefused, waitForCondition } from '../../../../app/cassandra/admin/gate.ts';
+import type { ClusterLock } from '../lock.ts';
+import { wasInterruptedAt } from '../resume-state.ts';
+import { INSTANCE_TIMEOUT_MS } from '../steps.ts';
+import { describeUnhealthy, type NodeReport, statusAtStart, surveyNodes } from '../survey.ts';
+import { type RollSelection, restartReason, selectNodes } from './selection.ts';
+
+export interface RollProgress {
+  readonly node: string;
+  readonly state: 'begun' | 'waiting' | 'done' | 'needs nothing' | 'warning';
+  /** The reason for the restart or the wait, or the warning text. */
+  readonly detail?: string;
+  /** Time from terminating the instance until all nodes were healthy again. */
+  readonly seconds?: number;
+}
+
+export interface RollContext {
+  readonly plan: ClusterPlan;
+  readonly hosts: ClusterHosts;
+  readonly clock: Clock;
+  readonly selection: RollSelection;
+  /** Undefined if the lock table cannot be created. */
+  readonly lock: ClusterLock | undefined;
+  readonly onProgress: (progress: RollProgress) => void;
+}
+
+/** A busy node may miss gossip for a second or two. A longer gap means that it is unhealthy. */
+const SETTLED_MS_MAX = 20_000;
+/** Allows for several minutes of hints, replayed at 1.3 MiB/s from each peer. */
+const HINTS_MS_MAX = 60 * 60_000;
+/** Cassandra dispatches hints every ten seconds, and must close the current hint file before sending it. */
+const HINT_DISPATCH_MS = 21_000;
+
+/**
+ * Safe to rerun after a failure or an interruption.
+ * @returns the names of the restarted nodes.
+ * @throws ClusterRefused if another node is unhealthy; GateClosed if a node does not rejoin.
+ */
+export async function rollingRestart(context: RollContext): Promise<readonly string[]> {
+  const { plan, hosts, selection, lock, onProgress } = context;
+  await finishInterruptedRestart(context);
+  const restarted: string[] = [];
+  for (const node of selectNodes(plan, selection)) {
+    const reports = await waitForHealthyPeers(context, node);
+    const own = reports.find((report) => report.node.name === node.name);
+    const why = own && restartReason(own, selection);
+    // An unresponsive node cannot report whether it has pending changes.
+    if (own !== undefined && own.overview === undefined && why === undefined) throw unhealthyError([own]);
+    if (own === undefined || why === undefined) {
+      onProgress({ node: node.name, state: 'needs nothing' });
+      continue;
+    }
+    onProgress({ node: node.name, state: 'begun', detail: why });
+    await lock?.record(`roll:restarting:${node.name}`);
+    const begunAt = context.clock.now();
+    // If the node has no instance, starting one is enough.
+    await (own.machine === undefined ? hosts.raise(node) : hosts.renew(node));
+    await waitForRejoin(context, { node, formerId: own.machine?.id });
+    const seconds = Math.round((context.clock.now() - begunAt) / 1000);
+    await waitForHints(context, node);
+    await lock?.record('');
+    onProgress({ node: node.name, state: 'done', seconds });
+    restarted.push(node.name);
+  }
+  return restarted;
+}
+
+/** Waits for the node that an interrupted run was restarting. */
+async function finishInterruptedRestart(context: RollContext): Promise<void> {
+  const { plan, lock, selection } = context;
+  const node = plan.nodes.find(({ name }) => wasInterruptedAt(lock, `roll:restarting:${name}`));
+  // If the operator named that node explicitly, restart it instead of waiting.
+  if (node === undefined || node.name === selection.node) return;
+  await waitForRejoin(context, { node });
+  await waitForHints(context, node);
+}
+
+/**
+ * Waits briefly until all nodes other than `except` are healthy.
+ * @returns reports for all nodes.
+ * @throws ClusterRefused naming the unhealthy nodes.
+ */
+async function waitForHealthyPeers(
+  { plan, hosts, clock }: RollContext,
+  except: PlannedNode,
+): Promise<readonly NodeReport[]> {
+  const until = clock.now() + SETTLED_MS_MAX;
+  for (;;) {
+    const reports = await surveyNodes(hosts, plan.nodes);
+    const unhealthy = reports.filter(({ node, fault }) => node.name !== except.name && fault !== undefined);
+    if (unhealthy.length === 0) return reports;
+    if (clock.now() >= until) throw unhealthyError(unhealthy);
+    await clock.sleep(1000);
+  }
+}
+
+/** Builds the error that lists the unhealthy nodes. */
+export function unhealthyError(unhealthy: readonly NodeReport[], cause?: Error): ClusterRefused {
+  const faults = unhealthy.map(({ node, fault }) => `${node.name}: ${fault}`);
+  return new ClusterRefused(
+    `cannot restart a node while another is unhealthy: ${faults.join('; ')}; fix it, then run this command again`,
+    { cause },
+  );
+}
+
+/** Waits until the node has rejoined. @param formerId the instance that must have terminated. */
+async function waitForRejoin(
+  { plan, hosts, clock, onProgress }: RollContext,
+  { node, formerId }: { readonly node: PlannedNode; readonly formerId?: string | undefined },
+): Promise<void> {
+  const onWaiting = (detail: string) => onProgress({ node: node.name, state: 'waiting', detail });
+  await waitForCondition(
+    { what: `${node.name} back in the cluster`, msMax: INSTANCE_TIMEOUT_MS, clock, onWaiting },
+    async () => {
+      const { id } = await hosts.machine(node);
+      if (id === formerId) return `the old instance ${id} is terminating`;
+      // Poll only this node until it is NORMAL, and only then survey the cluster.
+      const { operationMode } = await statusAtStart(hosts, node);
+      if (operationMode !== 'NORMAL') return `it is ${operationMode}`;
+      return describeUnhealthy(hosts, plan.nodes);
+    },
+  );
+}
+
+/** Waits until all peers have delivered their hints to the node. */
+async function waitForHints({ plan, hosts, clock, onProgress }: RollContext, node: PlannedNode): Promise<void> {
+  const onWaiting = (detail: string) => onProgress({ node: node.name, state: 'waiting', detail });
+  const seenAt = clock.now() + HINT_DISPATCH_MS;
+  await waitForCondition({ what: `hints for ${node.name}`, msMax: HINTS_MS_MAX, clock, onWaiting }, async () => {
+    const reports = await surveyNodes(hosts, plan.nodes);
+    const hostId = reports.find((report) => report.node.name === node.name)?.overview?.status?.hostId ?? '';
+    const holding = reports.filter(({ overview }) => mayHaveHints(overview, { hostId, isSeen: clock.now() >= seenAt }));
+    if (holding.length === 0) return undefined;
+    return `${holding.map((report) => report.node.name).join(', ')} may still have hints for it`;
+  });
+}
+
+/** An open hint file is not listed as pending for a node, but it does count toward the bytes on disk. */
+function mayHaveHints(
+  overview: NodeReport['overview'],
+  { hostId, isSeen }: { readonly hostId: string; readonly isSeen: boolean },
+): boolean {
+  if ((overview?.hintFiles?.[hostId] ?? 0) > 0) return true;
+  return overview?.storedHintBytes !== 0 && !isSeen;
+}

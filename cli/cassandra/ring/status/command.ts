@@ -1,0 +1,68 @@
+/** `picl-idp ring status`: reports on every Cassandra node, including nodes that are down. */
+
+import { explain } from '../../../../app/cli/explain.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../../../app/cli/options.ts';
+import { systemClock } from '../../../this-process.ts';
+import { type Backup, type Backups, type ClusterTarget, openTarget } from '../../cluster/target.ts';
+import { findStaleJournals } from '../restore/journals.ts';
+import { surveyNodes } from '../survey.ts';
+import { findNodeProblems, type NodeProblem, type ReportedNode } from './needs.ts';
+import { statusPage } from './page.ts';
+
+export interface StatusOptions {
+  readonly json: boolean;
+  readonly ring?: string;
+}
+
+/** @returns the exit code, which is nonzero if a node needs attention. @throws ClusterRefused, WrongAccount */
+export async function printStatus(
+  environment: string | undefined,
+  { json, ring }: StatusOptions,
+  output: Output,
+): Promise<number> {
+  const target = await openTarget({ environment, ring, contact: undefined });
+  const hosts = target.openHosts();
+  try {
+    const [surveyed, backups] = await Promise.all([surveyNodes(hosts, target.plan.nodes), backupsOf(target, output)]);
+    const now = systemClock.now();
+    const reports = surveyed.map((report) => ({ ...report, backupAt: newestOf(backups.get(report.node.name)) }));
+    const needs = [
+      ...findNodeProblems(reports, { named: target.named, now }),
+      ...(backups.size > 0 ? await findStaleJournals(target, now) : []),
+    ];
+    if (json) output.log(JSON.stringify(toJsonReport(target.plan.name, reports, needs)));
+    else for (const line of statusPage(target.plan, { reports, needs, now })) output.log(line);
+    return needs.length === 0 ? EXIT_OK : EXIT_FAILURE;
+  } finally {
+    await hosts.close();
+  }
+}
+
+/** A failure to list backups must not prevent the rest of the report. */
+async function backupsOf({ readBackups }: ClusterTarget, output: Output): Promise<Backups> {
+  try {
+    return await readBackups();
+  } catch (error) {
+    output.error(`cannot list backups: ${explain(error)}`);
+    return new Map();
+  }
+}
+
+function newestOf(backups: readonly Backup[] | undefined): ReportedNode['backupAt'] {
+  return backups && (backups.length === 0 ? null : Math.max(...backups.map(({ at }) => at)));
+}
+
+function toJsonReport(ring: string, reports: readonly ReportedNode[], needs: readonly NodeProblem[]) {
+  const nodes = reports.map(({ node, machine, overview, fault, backupAt }) => ({
+    name: node.name,
+    region: node.dataCentre,
+    rack: node.rack,
+    address: node.address,
+    well: fault === undefined,
+    fault: fault ?? null,
+    machine: machine ?? null,
+    backupAt: typeof backupAt === 'number' ? new Date(backupAt).toISOString() : null,
+    overview: overview ?? null,
+  }));
+  return { ring, nodes, needs };
+}

@@ -1,0 +1,95 @@
+/** Finds the node problems that need an operator, each with the command or runbook entry that fixes it. */
+
+import { REPAIR_DAYS_MAX } from '../../../../app/cassandra/node/repair/records.ts';
+import { missedWritesOf } from '../repair/missed-writes.ts';
+import type { NodeReport } from '../survey.ts';
+
+export interface NodeProblem {
+  readonly node: string;
+  readonly what: string;
+  readonly remedy: string;
+}
+
+/** Grow a volume above this usage: compaction needs free space, and resizing takes a day. */
+const GROW_AT_PERCENT = 70;
+/** Renewal takes only minutes, but the warning period must allow for holidays. */
+const CERTIFICATE_DAYS_MIN = 60;
+/** Backups are daily, and one may take some hours. */
+export const BACKUP_HOURS_MAX = 36;
+const HOUR_MS = 3_600_000;
+
+export interface ReportedNode extends NodeReport {
+  /** Time of the latest backup in ms, or null if there is none. Undefined for a node that is not backed up. */
+  readonly backupAt?: number | null | undefined;
+}
+
+/** @param named the arguments that select the cluster: `prod`, or `--ring FILE`. */
+export function findNodeProblems(
+  reports: readonly ReportedNode[],
+  { named, now }: { readonly named: string; readonly now: number },
+): readonly NodeProblem[] {
+  return reports.flatMap((report) => {
+    const need = (what: string, remedy: string): NodeProblem => ({ node: report.node.name, what, remedy });
+    return [
+      ...localProblems(report, named, need),
+      ...missedWrites(report, { all: reports, named, need }),
+      ...backupProblems(report, now, need),
+    ];
+  });
+}
+
+type CreateProblem = (what: string, remedy: string) => NodeProblem;
+
+function* localProblems(
+  { machine, overview, fault }: ReportedNode,
+  named: string,
+  need: CreateProblem,
+): Iterable<NodeProblem> {
+  if (fault !== undefined) {
+    const remedy =
+      machine === undefined
+        ? `npx picl-idp cluster init ${named} starts its instance`
+        : runbookEntry('Cassandra node is down');
+    yield need(`is unhealthy: ${fault}`, remedy);
+  }
+  const { waitsForRestart, volumeUsedPercent, certificateDays, repairs } = overview ?? {};
+  const waits = waitsForRestart?.length ?? 0;
+  if (machine?.isCurrent === false) yield need('has an outdated launch template', `npx picl-idp ring roll ${named}`);
+  else if (waits > 0)
+    yield need(
+      `needs a restart for ${waits} ${waits === 1 ? 'setting' : 'settings'}`,
+      `npx picl-idp ring roll ${named}`,
+    );
+  if ((volumeUsedPercent ?? 0) > GROW_AT_PERCENT) {
+    yield need(`has used ${volumeUsedPercent} % of its volume`, runbookEntry('Cassandra disk usage is high'));
+  }
+  if ((certificateDays ?? CERTIFICATE_DAYS_MIN) < CERTIFICATE_DAYS_MIN) {
+    yield need(`has a certificate that expires in ${certificateDays} days`, `npx picl-idp keys renew ${named}`);
+  }
+  if ((repairs?.days ?? 0) > REPAIR_DAYS_MAX) {
+    yield need(`was not repaired for ${repairs?.days} days`, `npx picl-idp ring repair ${named}`);
+  }
+}
+
+function runbookEntry(title: string): string {
+  return `docs/runbook.md, ${title}`;
+}
+
+function missedWrites(
+  report: ReportedNode,
+  { all, named, need }: { readonly all: readonly ReportedNode[]; readonly named: string; readonly need: CreateProblem },
+): readonly NodeProblem[] {
+  const most = missedWritesOf(report, all);
+  if (most === 0) return [];
+  return [
+    need(`missed ${most} writes that have no hints`, `npx picl-idp ring repair ${named} --node ${report.node.name}`),
+  ];
+}
+
+function backupProblems({ backupAt }: ReportedNode, now: number, need: CreateProblem): readonly NodeProblem[] {
+  if (backupAt === undefined) return [];
+  const hours = backupAt === null ? undefined : Math.floor((now - backupAt) / HOUR_MS);
+  if (hours !== undefined && hours <= BACKUP_HOURS_MAX) return [];
+  const what = hours === undefined ? 'has no backup' : `has had no backup for ${hours} hours`;
+  return [need(what, runbookEntry('Daily backup is missing'))];
+}

@@ -1,0 +1,71 @@
+/** Formats the output of `picl-idp ring status`: a table of nodes, followed by their problems. */
+
+import type { ClusterPlan } from '../../../../app/cassandra/admin/cluster-plan.ts';
+import { tableLines } from '../table-lines.ts';
+import type { NodeProblem, ReportedNode } from './needs.ts';
+
+interface StatusData {
+  readonly reports: readonly ReportedNode[];
+  readonly needs: readonly NodeProblem[];
+  /** In ms. */
+  readonly now: number;
+}
+
+const HOUR_MS = 3_600_000;
+const MIB = 1_048_576;
+const HEADINGS = [
+  'node',
+  'region',
+  'rack',
+  'state',
+  'Cassandra',
+  'uptime',
+  'disk',
+  'hints',
+  'repaired',
+  'certificates',
+  'backup',
+];
+const NOT_KNOWN = '?';
+
+export function* statusPage({ name, nodes }: ClusterPlan, { reports, needs, now }: StatusData): Iterable<string> {
+  const healthy = reports.filter(({ fault }) => fault === undefined).length;
+  yield `${name}: ${healthy} of ${nodes.length} Cassandra nodes are healthy`;
+  yield* tableLines(
+    HEADINGS,
+    reports.map((report) => cells(report, now)),
+  );
+  if (needs.length === 0) yield 'No node needs attention.';
+  for (const { node, what, remedy } of needs) yield `${node} ${what}: ${remedy}`;
+}
+
+function cells({ node, overview, fault, backupAt }: ReportedNode, now: number): readonly string[] {
+  const {
+    status,
+    startedAt,
+    volumeUsedPercent: used,
+    storedHintBytes: hints,
+    certificateDays: days,
+    repairs,
+  } = overview ?? {};
+  return [
+    ...[node.name, node.dataCentre, node.rack, fault === undefined ? 'healthy' : 'UNHEALTHY'],
+    status?.releaseVersion ?? NOT_KNOWN,
+    known(startedAt, (at) => duration(now - at)),
+    known(used, (percent) => `${percent} %`),
+    known(hints, (bytes) => (bytes === 0 ? 'none' : `${Math.ceil(bytes / MIB)} MiB`)),
+    known(repairs, ({ rows }) => (rows === null ? 'never' : `${duration(now - Date.parse(rows))} ago`)),
+    known(days, (count) => `${count} days`),
+    backupAt === undefined ? '-' : backupAt === null ? 'NONE' : `${duration(now - backupAt)} ago`,
+  ];
+}
+
+function known<Value>(value: Value | null | undefined, text: (value: Value) => string): string {
+  return value === null || value === undefined ? NOT_KNOWN : text(value);
+}
+
+/** Formats as hours (`5 h`) below two days, and otherwise as days (`12 days`). */
+function duration(ms: number): string {
+  const hours = Math.max(0, Math.floor(ms / HOUR_MS));
+  return hours < 48 ? `${hours} h` : `${Math.floor(hours / 24)} days`;
+}

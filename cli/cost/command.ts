@@ -1,0 +1,29 @@
+/** Defines `picl-idp cost`, which estimates an environment's monthly cost. */
+
+import { Command, InvalidArgumentError } from 'commander';
+import { jsonOption } from '../../app/cli/options.ts';
+import { assemblyOption } from '../options.ts';
+import type { CostOptions } from './print-cost.ts';
+
+const REQUESTS_PER_SECOND_MAX = 1_000_000;
+
+export function costCommand(): Command {
+  return new Command('cost')
+    .description("Estimates an environment's monthly cost from its templates, largest items first. Does not call AWS.")
+    .argument('<environment>', 'for example prod')
+    .option('--requests-per-second <number>', 'override the assumed average request rate, across all regions', readRate)
+    .addOption(assemblyOption())
+    .addOption(jsonOption())
+    .addHelpText('after', '\nExits with code 1 if the templates contain a resource type with no known price.')
+    .action(async (environment: string, options: CostOptions) => {
+      // Imported lazily to keep `--help` fast.
+      const { printCost } = await import('./print-cost.ts');
+      process.exitCode = printCost(environment, options, console);
+    });
+}
+
+function readRate(text: string): number {
+  const rate = Number(text);
+  if (rate > 0 && rate <= REQUESTS_PER_SECOND_MAX) return rate;
+  throw new InvalidArgumentError(`got ${text}, allowed: a number above 0 and up to ${REQUESTS_PER_SECOND_MAX}`);
+}

@@ -1,0 +1,50 @@
+/** Prices EC2 instances, including their root volumes, metrics and public IP addresses. */
+
+import { type InstanceGroup, steadyStateInstances } from '../instance-groups.ts';
+import type { CostLine } from './lines.ts';
+import { INSTANCE_PRICES, PRICES, UNKNOWN_PRICE } from './prices.ts';
+
+/**
+ * Custom metrics that log routers publish continuously, per instance. Cassandra node: volume usage, certificate expiry
+ * and health. Log router: rejected lines, OpenSearch lag and archive lag. Other metrics exist only during failures.
+ */
+const METRICS_OF_ROLE: Readonly<Record<string, number>> = { 'ring-node': 3, 'log-router': 3 };
+
+const GROUP_OF_ROLE: Readonly<Record<string, string>> = {
+  webhead: 'webheads',
+  keysigner: 'keysigners',
+  dbwriter: 'dbwriters',
+  tokenserver: 'token servers',
+  'ring-node': 'ring nodes',
+  'log-router': 'log routers',
+  generator: 'generators',
+  'mail-sink': 'mail sink',
+  box: 'the machine',
+};
+
+/** Returns the cost category for a role's instances and volumes. */
+export function groupOfRole(role: string): string {
+  return GROUP_OF_ROLE[role] ?? role;
+}
+
+export function instanceLines(group: InstanceGroup): readonly CostLine[] {
+  const { role, instanceType, diskGiB, monitored, publicAddress } = group;
+  const price = INSTANCE_PRICES[instanceType] ?? UNKNOWN_PRICE;
+  const quantity = steadyStateInstances(group);
+  const category = groupOfRole(role);
+  const disks = diskGiB.reduce((sum, gib) => sum + gib, 0);
+  return [
+    { group: category, what: instanceType, quantity, price },
+    { group: category, what: 'root volumes', quantity: quantity * disks, price: PRICES.gp3 },
+    ...(monitored
+      ? [{ group: category, what: 'detailed monitoring', quantity, price: PRICES.detailedMonitoring }]
+      : []),
+    ...(publicAddress ? [{ group: category, what: 'public IP address', quantity, price: PRICES.publicAddress }] : []),
+    {
+      group: 'monitoring',
+      what: 'custom metric',
+      quantity: quantity * (METRICS_OF_ROLE[role] ?? 0),
+      price: PRICES.metric,
+    },
+  ].filter((line) => line.quantity > 0);
+}

@@ -1,0 +1,157 @@
+/** Estimates an environment's monthly cost from its templates, the price table and the traffic assumptions. */
+
+import { type AssembledStack, resourcesOf, type StackResource, tagOf } from '../assembly.ts';
+import { type InstanceGroup, instanceGroups } from '../instance-groups.ts';
+import {
+  estimateTraffic,
+  REQUESTS_PER_SECOND_OF_A_BOX,
+  REQUESTS_PER_SECOND_PER_WEBHEAD,
+  type Traffic,
+} from './assumptions.ts';
+import { instanceLines } from './instance-lines.ts';
+import { type CostLine, dollarsOf, mergeLines, totalOf } from './lines.ts';
+import { PRICES, UNKNOWN_PRICE } from './prices.ts';
+import { FREE, NOT_PRICED, PRICED } from './resource-lines.ts';
+
+interface CostGroup {
+  readonly group: string;
+  readonly dollarsAMonth: number;
+  /** Most expensive first. */
+  readonly lines: readonly CostLine[];
+}
+
+export interface EnvironmentCost {
+  readonly dollarsAMonth: number;
+  /** Most expensive first. */
+  readonly groups: readonly CostGroup[];
+  /** The average request rate behind the usage-based lines. */
+  readonly requestsPerSecond: number;
+  /** Resource types that are deliberately left out, with the reason. */
+  readonly notPriced: readonly { readonly type: string; readonly count: number; readonly reason: string }[];
+  /** Resource and instance types with no known price. The total excludes them. */
+  readonly unknown: readonly { readonly type: string; readonly count: number }[];
+}
+
+const BALANCER = 'AWS::ElasticLoadBalancingV2::LoadBalancer';
+const TRAFFIC = 'traffic';
+/** The tag by which AWS Backup selects volumes. */
+const BACKUP_TAG = 'picl-idp:backup';
+
+/**
+ * @param stacks the stacks of one environment.
+ * @param options `requestsPerSecond` overrides the assumed average request rate across all regions.
+ */
+export function priceEnvironment(
+  stacks: readonly AssembledStack[],
+  options: { readonly requestsPerSecond?: number } = {},
+): EnvironmentCost {
+  const groups = instanceGroups(stacks);
+  const webheads = groups.filter(({ role }) => role === 'webhead');
+  const requestsPerSecond = options.requestsPerSecond ?? assumedRequests(webheads);
+  const servingRegions = Math.max(1, webheads.length);
+  const regional = estimateTraffic(requestsPerSecond / servingRegions);
+  const resources = resourcesOf(stacks);
+  const context = { traffic: regional, backedUpGib: (region: string) => backedUpGib(resources, region) };
+  const all = mergeLines([
+    ...groups.flatMap(instanceLines),
+    ...resources.flatMap((placed) => {
+      const { Type: type, Properties: properties = {} } = placed.resource;
+      return PRICED[type]?.(properties, placed, context) ?? [];
+    }),
+    ...publicZoneLines(resources),
+    ...trafficLines(resources, estimateTraffic(requestsPerSecond), servingRegions),
+  ]).filter(({ quantity }) => quantity > 0);
+  const lines = all.filter(({ price }) => price !== UNKNOWN_PRICE);
+  const machines = all.filter(({ price }) => price === UNKNOWN_PRICE);
+  const { notPriced, unknown } = findUnpricedTypes(resources);
+  return {
+    dollarsAMonth: totalOf(lines),
+    groups: groupLines(lines),
+    requestsPerSecond,
+    notPriced,
+    unknown: [...unknown, ...machines.map(({ what: type, quantity: count }) => ({ type, count }))],
+  };
+}
+
+function assumedRequests(webheads: readonly InstanceGroup[]): number {
+  if (webheads.length === 0) return REQUESTS_PER_SECOND_OF_A_BOX;
+  return webheads.reduce((sum, { machinesMin }) => sum + machinesMin * REQUESTS_PER_SECOND_PER_WEBHEAD, 0);
+}
+
+/**
+ * The operator creates the public hosted zone outside the templates, so it is counted from the records that refer to
+ * it.
+ */
+function publicZoneLines(resources: readonly StackResource[]): readonly CostLine[] {
+  const records = resources.filter(({ resource }) => resource.Type === 'AWS::Route53::RecordSet');
+  const ids = records
+    .map(({ resource }) => resource.Properties?.['HostedZoneId'])
+    .filter((id) => typeof id === 'string');
+  const quantity = new Set(ids).size;
+  return [{ group: 'names and health checks', what: 'hosted zone', quantity, price: PRICES.hostedZone }];
+}
+
+function trafficLines(
+  resources: readonly StackResource[],
+  traffic: Traffic,
+  servingRegions: number,
+): readonly CostLine[] {
+  const types = new Set(resources.map(({ resource }) => resource.Type));
+  const line = (what: string, quantity: number, price: CostLine['price']): CostLine => ({
+    group: TRAFFIC,
+    what,
+    quantity,
+    price,
+    assumed: true,
+  });
+  // Secondary regions send their logs to the primary region, and each write is replicated to every other region.
+  const betweenRegionsGb =
+    (traffic.logsGb * (servingRegions - 1)) / servingRegions + traffic.replicatedGb * (servingRegions - 1);
+  return [
+    line('to the internet, beyond the free 100 GB', traffic.internetGb, PRICES.toInternet),
+    ...(types.has(BALANCER) ? [line('between zones', traffic.betweenZonesGb, PRICES.betweenZones)] : []),
+    line('between regions: writes and logs', betweenRegionsGb, PRICES.betweenRegions),
+    ...(types.has('AWS::EC2::NatGateway')
+      ? [line('through NAT gateways', traffic.callbacksGb, PRICES.natTraffic)]
+      : []),
+    ...(types.has('AWS::SES::ConfigurationSet') ? [line('mails', traffic.millionMails, PRICES.mails)] : []),
+    ...(resources.some(isSigningKey) ? [line('KMS signatures', traffic.millionSignatures, PRICES.signatures)] : []),
+    line('DNS queries', traffic.millionDnsQueries, PRICES.latencyQueries),
+    ...(types.has('AWS::S3::Bucket') ? [line('log archive', traffic.logArchiveGb, PRICES.objectStore)] : []),
+  ];
+}
+
+/** Without a KMS signing key, keysigners sign in memory at no charge. */
+function isSigningKey({ resource }: StackResource): boolean {
+  return resource.Type === 'AWS::KMS::Key' && resource.Properties?.['KeyUsage'] === 'SIGN_VERIFY';
+}
+
+function findUnpricedTypes(resources: readonly StackResource[]): Pick<EnvironmentCost, 'notPriced' | 'unknown'> {
+  const counts = Map.groupBy(resources, ({ resource }) => resource.Type);
+  const types = [...counts.entries()].sort(([left], [right]) => left.localeCompare(right));
+  return {
+    notPriced: types.flatMap(([type, { length: count }]) => {
+      const reason = NOT_PRICED[type];
+      return reason === undefined ? [] : [{ type, count, reason }];
+    }),
+    unknown: types
+      .filter(([type]) => PRICED[type] === undefined && NOT_PRICED[type] === undefined && !FREE.includes(type))
+      .map(([type, { length: count }]) => ({ type, count })),
+  };
+}
+
+function groupLines(lines: readonly CostLine[]): readonly CostGroup[] {
+  return [...Map.groupBy(lines, ({ group }) => group).entries()]
+    .map(([group, own]) => ({
+      group,
+      dollarsAMonth: totalOf(own),
+      lines: own.toSorted((left, right) => dollarsOf(right) - dollarsOf(left)),
+    }))
+    .sort((left, right) => right.dollarsAMonth - left.dollarsAMonth);
+}
+
+function backedUpGib(resources: readonly StackResource[], region: string): number {
+  return resources
+    .filter(({ stack, resource }) => stack.region === region && tagOf(resource, BACKUP_TAG) !== undefined)
+    .reduce((sum, { resource }) => sum + Number(resource.Properties?.['Size'] ?? 0), 0);
+}

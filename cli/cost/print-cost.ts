@@ -1,0 +1,87 @@
+/** Prints the result of `picl-idp cost` as text or JSON. */
+
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
+import { readAssembly, stacksOf } from '../assembly.ts';
+import type { TemplatesOptions } from '../options.ts';
+import { type CostLine, dollarsOf, groupTitle } from './lines.ts';
+import { type EnvironmentCost, priceEnvironment } from './price-environment.ts';
+import { PRICES_REGION } from './prices.ts';
+
+export interface CostOptions extends TemplatesOptions {
+  readonly requestsPerSecond?: number;
+}
+
+const WHAT_WIDTH = 56;
+const DOLLARS_WIDTH = 12;
+
+/** @returns the exit code: 1 if a resource type has no known price. */
+export function printCost(environment: string, options: CostOptions, output: Output): number {
+  const stacks = stacksOf(readAssembly(options.assembly), environment);
+  const cost = priceEnvironment(stacks, options);
+  if (options.json) output.log(JSON.stringify({ environment, ...toJson(cost) }));
+  else for (const line of textLines(environment, cost)) output.log(line);
+  return cost.unknown.length === 0 ? EXIT_OK : EXIT_FAILURE;
+}
+
+function toJson(cost: EnvironmentCost) {
+  const { dollarsAMonth, groups, requestsPerSecond, notPriced, unknown } = cost;
+  return {
+    dollarsAMonth: cents(dollarsAMonth),
+    pricesRegion: PRICES_REGION,
+    requestsPerSecond,
+    groups: groups.map(({ group, dollarsAMonth: groupDollars, lines }) => ({
+      group,
+      dollarsAMonth: cents(groupDollars),
+      lines: lines.map((line) => ({
+        what: line.what,
+        quantity: line.quantity,
+        dollarsEach: line.price.dollars,
+        per: line.price.per,
+        dollarsAMonth: cents(dollarsOf(line)),
+        assumed: line.assumed === true,
+        recalled: line.price.recalled === true,
+      })),
+    })),
+    notPriced,
+    unknown,
+  };
+}
+
+function* textLines(environment: string, cost: EnvironmentCost) {
+  yield `${environment}: $${money(cost.dollarsAMonth)} per month on demand, at an average of ${cost.requestsPerSecond} requests per second`;
+  for (const { group, dollarsAMonth, lines } of cost.groups) {
+    yield '';
+    yield `${groupTitle(group).padEnd(WHAT_WIDTH)}${money(dollarsAMonth).padStart(DOLLARS_WIDTH)}`;
+    for (const line of lines) {
+      const what = `  ${amount(line)} ${line.what}`.padEnd(WHAT_WIDTH);
+      yield `${what}${money(dollarsOf(line)).padStart(DOLLARS_WIDTH)}  ${explanation(line)}`;
+    }
+  }
+  yield '';
+  yield `All prices are for ${PRICES_REGION}, regardless of the environment's regions. Most regions outside the US cost more.`;
+  yield 'Not included:';
+  for (const { type, count, reason } of cost.notPriced) yield `  ${count} x ${type}: ${reason}`;
+  yield '  tax, support, discounts, and surplus CPU credits of t4g instances';
+  for (const { type, count } of cost.unknown)
+    yield `  NO PRICE IS KNOWN for ${count} x ${type}: excluded from the total`;
+}
+
+function explanation({ price, assumed }: CostLine): string {
+  const notes = [assumed === true ? 'assumed' : '', price.recalled === true ? 'price from memory' : ''];
+  const noteText = notes.filter((note) => note !== '').join(', ');
+  return `${price.dollars} $/${price.per}${noteText === '' ? '' : `  (${noteText})`}`;
+}
+
+function amount({ quantity, price: { per } }: CostLine): string {
+  const formatted = quantity.toLocaleString('en-US', { maximumFractionDigits: quantity < 10 ? 2 : 0 });
+  if (per === 'hour' || per === 'month') return `${formatted} x`;
+  return per === 'million' ? `${formatted} million` : `${formatted} ${per.replace('-month', '')}`;
+}
+
+function money(dollars: number): string {
+  return dollars.toLocaleString('en-US', { minimumFractionDigits: 2, maximumFractionDigits: 2 });
+}
+
+function cents(dollars: number): number {
+  return Math.round(dollars * 100) / 100;
+}

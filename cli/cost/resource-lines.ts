@@ -1,0 +1,239 @@
+/** Pricing rules by resource type. Every type must be in `PRICED`, `NOT_PRICED` or `FREE`, or the command fails. */
+
+import { NODE_TAG } from '../../lib/names.ts';
+import { asArray, asObject, type Properties, type StackResource, tagOf } from '../assembly.ts';
+import { BACKED_UP_SHARE, CONNECTIONS_PER_CAPACITY_UNIT, IMAGE_GB, type Traffic } from './assumptions.ts';
+import { groupOfRole } from './instance-lines.ts';
+import type { CostLine } from './lines.ts';
+import { OPENSEARCH_INSTANCE_PRICES, PRICES, type Price, UNKNOWN_PRICE } from './prices.ts';
+
+interface PricingContext {
+  /** Traffic in the resource's region. */
+  readonly traffic: Traffic;
+  /** Total size of the backed-up volumes in a region, in GiB. */
+  readonly backedUpGib: (region: string) => number;
+}
+
+type Pricer = (properties: Properties, placed: StackResource, context: PricingContext) => readonly CostLine[];
+
+const GP3_IOPS = 3000;
+const GP3_MBPS = 125;
+const SEARCH_COUNT_DEFAULT = 1;
+
+const singleItem = (group: string, what: string, price: Price): CostLine => ({ group, what, quantity: 1, price });
+
+export const PRICED: Readonly<Record<string, Pricer>> = {
+  'AWS::EC2::Volume': (properties, { stack, resource }) => {
+    const group = groupOfVolume(tagOf(resource, NODE_TAG) ?? '', stack.layer ?? '');
+    const { Size: size, Iops: iops, Throughput: throughput } = properties;
+    return [
+      { group, what: 'volumes', quantity: Number(size), price: PRICES.gp3 },
+      { group, what: 'volumes: extra IOPS', quantity: above(iops, GP3_IOPS), price: PRICES.gp3Iops },
+      { group, what: 'volumes: extra throughput', quantity: above(throughput, GP3_MBPS), price: PRICES.gp3Throughput },
+    ];
+  },
+  'AWS::EC2::NatGateway': () => [singleItem('ways to the internet', 'NAT gateway', PRICES.natGateway)],
+  'AWS::EC2::EIP': () => [singleItem('ways to the internet', 'Elastic IP address', PRICES.publicAddress)],
+  'AWS::EC2::VPCEndpoint': ({ VpcEndpointType: type, SubnetIds: subnets }) =>
+    type === 'Interface'
+      ? [
+          {
+            group: 'endpoints of AWS services',
+            what: 'interface endpoint per AZ',
+            quantity: asArray(subnets).length,
+            price: PRICES.interfaceEndpoint,
+          },
+        ]
+      : [],
+  'AWS::ElasticLoadBalancingV2::LoadBalancer': (properties, _placed, { traffic }) =>
+    loadBalancerLines(properties, traffic),
+  'AWS::SecretsManager::Secret': ({ ReplicaRegions: replicas }) => [
+    {
+      group: 'secrets and keys',
+      what: 'secret or replica',
+      quantity: 1 + asArray(replicas).length,
+      price: PRICES.secret,
+    },
+  ],
+  'AWS::KMS::Key': () => [singleItem('secrets and keys', 'key', PRICES.key)],
+  'AWS::KMS::ReplicaKey': () => [singleItem('secrets and keys', 'key', PRICES.key)],
+  'AWS::Route53::HostedZone': () => [singleItem('names and health checks', 'hosted zone', PRICES.hostedZone)],
+  'AWS::Route53::HealthCheck': ({ HealthCheckConfig: config }) => healthCheckLines(asObject(config)),
+  'AWS::WAFv2::WebACL': ({ Rules: rules }, _placed, { traffic }) => [
+    singleItem('firewalls', 'web ACL', PRICES.firewall),
+    { group: 'firewalls', what: 'rule', quantity: asArray(rules).length, price: PRICES.firewallRule },
+    {
+      group: 'firewalls',
+      what: 'requests',
+      quantity: traffic.millionRequests,
+      price: PRICES.firewallRequests,
+      assumed: true,
+    },
+  ],
+  'AWS::CloudWatch::Alarm': ({ Metrics: metrics }) => [
+    {
+      group: 'monitoring',
+      what: 'alarm metric',
+      quantity: Math.max(1, asArray(metrics).filter((metric) => asObject(metric)['MetricStat'] !== undefined).length),
+      price: PRICES.alarm,
+    },
+  ],
+  'AWS::CloudWatch::Dashboard': () => [singleItem('monitoring', 'dashboard', PRICES.dashboard)],
+  'AWS::OpenSearchService::Domain': (properties) => openSearchLines(properties),
+  'AWS::Backup::BackupPlan': ({ BackupPlan: plan }, { stack }, { backedUpGib }) => {
+    const rules = asArray(asObject(plan)['BackupPlanRule']).map(asObject);
+    const copies = Math.max(0, ...rules.map((rule) => asArray(rule['CopyActions']).length));
+    const gib = backedUpGib(stack.region) * BACKED_UP_SHARE;
+    return [
+      {
+        group: 'backups',
+        what: 'backup storage, including copies',
+        quantity: gib * (1 + copies),
+        price: PRICES.backup,
+        assumed: true,
+      },
+      {
+        group: 'backups',
+        what: 'cross-region copy transfer',
+        quantity: gib * copies,
+        price: PRICES.betweenRegions,
+        assumed: true,
+      },
+    ];
+  },
+  'AWS::ImageBuilder::Image': () => [
+    { group: 'machine images', what: 'AMI snapshot', quantity: IMAGE_GB, price: PRICES.snapshot, assumed: true },
+  ],
+};
+
+/** Resource types whose usage-based charges are left out of the estimate, with the reason. */
+export const NOT_PRICED: Readonly<Record<string, string>> = {
+  'AWS::S3::Bucket': 'usage-based: a few cents, apart from the log archive listed above',
+  'AWS::SNS::Topic': 'usage-based: 1,000 alarm emails per month are free',
+  'AWS::SNS::Subscription': 'usage-based, billed with its topic',
+  'AWS::SQS::Queue': 'usage-based: 1 million requests per month are free',
+  'AWS::Scheduler::Schedule': 'usage-based: 14 million invocations per month are free',
+  'AWS::Logs::LogGroup': `usage-based: $${PRICES.logsIn.dollars} per GB ingested`,
+  'AWS::EC2::FlowLog': 'usage-based, billed with its destination log group or bucket',
+  'AWS::WAFv2::LoggingConfiguration': 'usage-based, billed with its destination log group or bucket',
+  'AWS::ImageBuilder::ImagePipeline': 'usage-based: build instances run for a few minutes per release',
+  'AWS::SES::EmailIdentity': 'usage-based: email is listed under traffic',
+};
+
+/** Resource types that are free, or whose cost is included in another resource's line. */
+export const FREE: readonly string[] = [
+  'AWS::AutoScaling::AutoScalingGroup',
+  'AWS::AutoScaling::ScalingPolicy',
+  'AWS::Backup::BackupSelection',
+  'AWS::Backup::BackupVault',
+  'AWS::Budgets::Budget',
+  'AWS::CertificateManager::Certificate',
+  'AWS::EC2::InternetGateway',
+  'AWS::EC2::LaunchTemplate',
+  'AWS::EC2::NetworkInterface',
+  'AWS::EC2::Route',
+  'AWS::EC2::RouteTable',
+  'AWS::EC2::SecurityGroup',
+  'AWS::EC2::SecurityGroupEgress',
+  'AWS::EC2::SecurityGroupIngress',
+  'AWS::EC2::Subnet',
+  'AWS::EC2::SubnetCidrReservation',
+  'AWS::EC2::SubnetRouteTableAssociation',
+  'AWS::EC2::VPC',
+  'AWS::EC2::VPCGatewayAttachment',
+  'AWS::EC2::VPCPeeringConnection',
+  'AWS::ElasticLoadBalancingV2::Listener',
+  'AWS::ElasticLoadBalancingV2::ListenerRule',
+  'AWS::ElasticLoadBalancingV2::TargetGroup',
+  'AWS::IAM::InstanceProfile',
+  'AWS::IAM::Role',
+  'AWS::ImageBuilder::Component',
+  'AWS::ImageBuilder::DistributionConfiguration',
+  'AWS::ImageBuilder::ImageRecipe',
+  'AWS::ImageBuilder::InfrastructureConfiguration',
+  'AWS::ImageBuilder::LifecyclePolicy',
+  'AWS::KMS::Alias',
+  'AWS::Logs::ResourcePolicy',
+  'AWS::Route53::RecordSet',
+  'AWS::S3::BucketPolicy',
+  'AWS::SES::ConfigurationSet',
+  'AWS::SES::ConfigurationSetEventDestination',
+  'AWS::SNS::TopicPolicy',
+  'AWS::SQS::QueuePolicy',
+  'AWS::SSM::Association',
+  'AWS::SSM::Document',
+  'AWS::Scheduler::ScheduleGroup',
+  'AWS::WAFv2::IPSet',
+  'AWS::WAFv2::WebACLAssociation',
+];
+
+/** Prices a load balancer: the hourly charge, capacity units and, if public, one IP address per AZ. */
+function loadBalancerLines(properties: Properties, traffic: Traffic): readonly CostLine[] {
+  const { Type: type, Scheme: scheme, Subnets: subnets, SubnetMappings: mappings } = properties;
+  const group = 'load balancers';
+  const zones = Math.max(asArray(subnets).length, asArray(mappings).length);
+  const isPublic = scheme !== 'internal';
+  // Services reuse connections; clients on the internet may open one for each request.
+  const byConnections = isPublic ? traffic.requestsPerSecond / CONNECTIONS_PER_CAPACITY_UNIT : 0;
+  const units = Math.max(byConnections, traffic.gbPerHour);
+  const unit = type === 'network' ? PRICES.networkCapacityUnit : PRICES.applicationCapacityUnit;
+  return [
+    singleItem(group, type === 'network' ? 'network load balancer' : 'application load balancer', PRICES.loadBalancer),
+    { group, what: 'capacity unit', quantity: units, price: unit, assumed: true },
+    ...(isPublic ? [{ group, what: 'public IP address', quantity: zones, price: PRICES.publicAddress }] : []),
+  ];
+}
+
+function healthCheckLines(config: Properties): readonly CostLine[] {
+  const { Type: type, RequestInterval: interval, MeasureLatency: latency } = config;
+  const options = [
+    String(type).startsWith('HTTPS'),
+    String(type).endsWith('STR_MATCH'),
+    interval === 10,
+    latency === true,
+  ];
+  const group = 'names and health checks';
+  return [
+    singleItem(group, 'health check', PRICES.healthCheck),
+    {
+      group,
+      what: 'health check option (HTTPS, 10 s interval)',
+      quantity: options.filter(Boolean).length,
+      price: PRICES.healthCheckOption,
+    },
+  ];
+}
+
+function openSearchLines({ ClusterConfig: cluster, EBSOptions: disks }: Properties): readonly CostLine[] {
+  const group = 'search for logs';
+  const {
+    InstanceType: type,
+    InstanceCount: count = SEARCH_COUNT_DEFAULT,
+    DedicatedMasterEnabled: hasMasters,
+    DedicatedMasterType: masterType,
+    DedicatedMasterCount: masters = 0,
+  } = asObject(cluster);
+  const machines = [
+    { type: String(type), quantity: Number(count) },
+    ...(hasMasters === true ? [{ type: String(masterType), quantity: Number(masters) }] : []),
+  ];
+  const quantity = Number(count) * Number(asObject(disks)['VolumeSize'] ?? 0);
+  return [
+    ...machines.map((machine) => ({
+      group,
+      what: machine.type,
+      quantity: machine.quantity,
+      price: OPENSEARCH_INSTANCE_PRICES[machine.type] ?? UNKNOWN_PRICE,
+    })),
+    { group, what: 'disks', quantity, price: PRICES.searchVolume },
+  ];
+}
+
+function groupOfVolume(ringNode: string, layer: string): string {
+  if (ringNode !== '' || layer === 'data') return groupOfRole('ring-node');
+  return groupOfRole(layer === 'logs' ? 'log-router' : layer);
+}
+
+function above(value: Properties[string] | undefined, included: number): number {
+  return Math.max(0, Number(value ?? included) - included);
+}

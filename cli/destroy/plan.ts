@@ -1,0 +1,69 @@
+/** Derives from the templates what deleting an environment destroys, what it retains, and whether it is allowed. */
+
+import {
+  type AssembledStack,
+  asArray,
+  asObject,
+  isRetained,
+  keyOf,
+  resourcesOf,
+  type StackResource,
+} from '../assembly.ts';
+import { dataLostWith } from '../guard/stateful.ts';
+
+/** Returns the reason that the environment cannot be deleted, or undefined if it can. */
+export function protectionText(stacks: readonly AssembledStack[]): string | undefined {
+  const protectedStacks = stacks.filter(({ terminationProtection }) => terminationProtection);
+  if (protectedStacks.length === 0) return undefined;
+  return `${protectedStacks.length} of ${stacks.length} stacks have termination protection because the environment retains its data. No picl-idp command disables it.`;
+}
+
+/** Returns one line per stateful resource type that would be deleted, with its count. */
+export function lostResources(stacks: readonly AssembledStack[]): readonly string[] {
+  const gone = resourcesOf(stacks).filter(({ resource }) => !isRetained(resource));
+  return [...Map.groupBy(gone, ({ resource }) => resource.Type)]
+    .flatMap(([type, entries]) => {
+      const lost = dataLostWith(type);
+      return lost === undefined ? [] : [`${entries.length} x ${type}: ${lost}`];
+    })
+    .sort((left, right) => (left.replace(/^\d+ x /, '') < right.replace(/^\d+ x /, '') ? -1 : 1));
+}
+
+/** Returns one line per resource that survives or blocks the deletion. */
+export function retainedResources(stacks: readonly AssembledStack[]): readonly string[] {
+  const lines = resourcesOf(stacks).flatMap((entry) => {
+    if (isRetained(entry.resource)) return [`${keyOf(entry)} (${entry.resource.Type}): retained`];
+    return (LEFTOVERS[entry.resource.Type] ?? (() => []))(entry);
+  });
+  return [...new Set(lines), "the CDK bootstrap stack and the releases in its bucket: 'cdk gc' removes old ones"];
+}
+
+/** Leftovers by resource type, for resources that are deleted with their stack. */
+const LEFTOVERS: Readonly<Record<string, (entry: StackResource) => readonly string[]>> = {
+  'AWS::KMS::Key': (entry) => [
+    `${keyOf(entry)} (AWS::KMS::Key): can be restored for ${entry.resource.Properties?.['PendingWindowInDays'] ?? 30} days`,
+  ],
+  'AWS::S3::Bucket': (entry) => [
+    `${keyOf(entry)} (AWS::S3::Bucket): cannot be deleted while it contains objects, so empty it first`,
+  ],
+  'AWS::Backup::BackupVault': (entry) => [
+    `${keyOf(entry)} (AWS::Backup::BackupVault): cannot be deleted while it contains backups`,
+  ],
+  'AWS::ImageBuilder::Image': (entry) =>
+    'DeletionSettings' in (entry.resource.Properties ?? {})
+      ? []
+      : [`${keyOf(entry)} (AWS::ImageBuilder::Image): its AMI and snapshot remain`],
+  'AWS::ImageBuilder::DistributionConfiguration': ({ stack, resource }) =>
+    asArray(resource.Properties?.['Distributions']).flatMap((distribution) =>
+      asArray(asObject(distribution)['SsmParameterConfigurations']).map(
+        (parameter) => `parameter ${asObject(parameter)['ParameterName']} in ${stack.region}: refers to a deleted AMI`,
+      ),
+    ),
+  'AWS::CertificateManager::Certificate': ({ resource }) =>
+    asArray(resource.Properties?.['DomainValidationOptions'])
+      .map(asObject)
+      .map(
+        ({ DomainName: name, HostedZoneId: zone }) =>
+          `the ACM validation CNAME for ${name}, in hosted zone ${typeof zone === 'string' ? zone : 'of that domain'}`,
+      ),
+};

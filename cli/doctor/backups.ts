@@ -1,0 +1,65 @@
+/** Checks that AWS Backup is enabled for EBS and that every cross-region copy has a destination vault. */
+
+import type { BackupClient } from '@aws-sdk/client-backup';
+import { bounded, using } from '../../app/cli/aws.ts';
+import { asArray, asObject, resourcesOf, type StackResource } from '../assembly.ts';
+import { type Check, checkEach, type Finding } from './finding.ts';
+
+export const backupsCheck: Check = {
+  name: 'backups',
+  async run({ stacks }) {
+    const { BackupClient } = (await import('@aws-sdk/client-backup')).default;
+    return checkEach(resourcesOf(stacks, 'AWS::Backup::BackupPlan'), {
+      subject: subjectOf,
+      find: (plan) => using(new BackupClient({ region: plan.stack.region }), (client) => checkBackups(client, plan)),
+    });
+  },
+};
+
+async function checkBackups(client: BackupClient, plan: StackResource): Promise<Finding> {
+  const subject = subjectOf(plan);
+  const { region } = plan.stack;
+  const { DescribeRegionSettingsCommand } = (await import('@aws-sdk/client-backup')).default;
+  const settings = await client.send(new DescribeRegionSettingsCommand({}), bounded());
+  if (settings.ResourceTypeOptInPreference?.['EBS'] !== true) {
+    const remedy = `aws backup update-region-settings --region ${region} --resource-type-opt-in-preference EBS=true`;
+    return { subject, verdict: 'fault', detail: 'AWS Backup is not enabled for EBS in this account', remedy };
+  }
+  const missing = await missingVaults(plan);
+  if (missing.length === 0) return { subject, verdict: 'ok', detail: 'AWS Backup is enabled for EBS' };
+  const remedy = `npx cdk deploy ${missing.map((other) => `${plan.stack.environment}-${other}-data`).join(' ')}`;
+  const detail = `tonight's copies would fail: there is no vault yet in ${missing.join(', ')}`;
+  return { subject, verdict: 'fault', detail, remedy };
+}
+
+/** Returns the regions that lack a destination vault, or none if the backup plan is not deployed yet. */
+async function missingVaults({ stack, resource }: StackResource): Promise<readonly string[]> {
+  const rules = asArray(asObject(resource.Properties?.['BackupPlan'])['BackupPlanRule']).map(asObject);
+  const targets = rules
+    .flatMap((rule) => asArray(rule['CopyActions']))
+    .map((copy) => String(asObject(copy)['DestinationBackupVaultArn']));
+  const names = resourcesOf([stack], 'AWS::Backup::BackupVault').map((vault) =>
+    String(vault.resource.Properties?.['BackupVaultName']),
+  );
+  const exists = await Promise.all(names.map((name) => hasVault(stack.region, name)));
+  if (!exists.includes(true)) return [];
+  const missing: string[] = [];
+  for (const target of new Set(targets)) {
+    const [, , , region = '', , , name = ''] = target.split(':');
+    if (!(await hasVault(region, name))) missing.push(region);
+  }
+  return missing;
+}
+
+async function hasVault(region: string, name: string): Promise<boolean> {
+  const { BackupClient, ListBackupVaultsCommand } = (await import('@aws-sdk/client-backup')).default;
+  return using(new BackupClient({ region }), async (client) => {
+    // Describing a missing vault fails with "access denied", so list the vaults instead.
+    const { BackupVaultList: vaults = [] } = await client.send(new ListBackupVaultsCommand({}), bounded());
+    return vaults.some(({ BackupVaultName: known }) => known === name);
+  });
+}
+
+function subjectOf({ stack }: StackResource): string {
+  return `backups ${stack.region}`;
+}

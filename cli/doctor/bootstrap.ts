@@ -1,0 +1,100 @@
+/** Checks that each region has a recent enough CDK bootstrap with a restricted execution policy. */
+
+import { bounded, using } from '../../app/cli/aws.ts';
+import type { AssembledStack } from '../assembly.ts';
+import { isStackNotFound } from '../deployed-stack.ts';
+import { type Check, checkEach, type Finding, regionsOf } from './finding.ts';
+
+const ADMIN_POLICY = 'AdministratorAccess';
+/** The CDK's default bootstrap stack, which earlier releases used. `cdk.json` now names a dedicated stack. */
+const DEFAULT_TOOLKIT_STACK = 'CDKToolkit';
+
+export const bootstrapCheck: Check = {
+  name: 'bootstrap',
+  async run({ stacks }) {
+    const regions = regionsOf(stacks).map((region) => stacks.filter((stack) => stack.region === region));
+    return checkEach(regions, { subject: ([stack]) => `bootstrap ${stack?.region}`, find: checkBootstrap });
+  },
+};
+
+/** The command that bootstraps a region with the deploy policy. */
+export function bootstrapCommand(account: string, region: string): string {
+  const policy = `arn:aws:iam::${account}:policy/picl-idp-deploy`;
+  return `npx cdk bootstrap aws://${account}/${region} --termination-protection --cloudformation-execution-policies ${policy}`;
+}
+
+async function checkBootstrap(stacks: readonly AssembledStack[]): Promise<readonly Finding[]> {
+  const [{ account, region, bootstrap, executionRoleArn } = {}] = stacks;
+  const subject = `bootstrap ${region}`;
+  if (region === undefined || bootstrap === undefined || executionRoleArn === undefined) {
+    return [{ subject, verdict: 'ok', detail: 'not required by the templates' }];
+  }
+  const versionMin = Math.max(...stacks.map((stack) => stack.bootstrap?.versionMin ?? 0));
+  const command = bootstrapCommand(account ?? '', region);
+  const version = await readVersion(region, bootstrap.versionParameter);
+  if (version === undefined)
+    return [{ subject, verdict: 'fault', detail: 'the region is not bootstrapped', remedy: command }];
+  // A second stack with the same qualifier cannot be created, so an update must name the stack that has it.
+  const stackOption = (await isInDefaultStack(region, bootstrap.versionParameter))
+    ? `--toolkit-stack-name ${DEFAULT_TOOLKIT_STACK}`
+    : undefined;
+  const remedy = stackOption === undefined ? command : `${command} ${stackOption}`;
+  if (version < versionMin) {
+    const detail = `has version ${version}, the templates need ${versionMin} or later`;
+    return [{ subject, verdict: 'fault', detail, remedy }];
+  }
+  const policies = await readPolicies(executionRoleArn.slice(executionRoleArn.lastIndexOf('/') + 1));
+  if (policies.length === 0 || policies.includes(ADMIN_POLICY)) {
+    const has = policies.length === 0 ? 'no policy' : ADMIN_POLICY;
+    return [
+      {
+        subject,
+        verdict: 'fault',
+        detail: `the CloudFormation execution role has ${has}, expected a custom policy`,
+        remedy,
+      },
+    ];
+  }
+  const hint = stackOption === undefined ? '' : `; cdk bootstrap and cdk gc need ${stackOption} here`;
+  const detail = `version ${version}, the CloudFormation execution role has ${policies.join(', ')}${hint}`;
+  return [{ subject, verdict: 'ok', detail }];
+}
+
+/** Whether `CDKToolkit` has our qualifier. With another qualifier it belongs to the account's other CDK apps. */
+async function isInDefaultStack(region: string, versionParameter: string): Promise<boolean> {
+  const { CloudFormationClient, DescribeStacksCommand } = (await import('@aws-sdk/client-cloudformation')).default;
+  return using(new CloudFormationClient({ region }), async (client) => {
+    try {
+      const describe = new DescribeStacksCommand({ StackName: DEFAULT_TOOLKIT_STACK });
+      const { Stacks: [stack] = [] } = await client.send(describe, bounded());
+      const qualifier = stack?.Parameters?.find(({ ParameterKey: key }) => key === 'Qualifier')?.ParameterValue;
+      return versionParameter === `/cdk-bootstrap/${qualifier}/version`;
+    } catch (error) {
+      if (isStackNotFound(error)) return false;
+      throw error;
+    }
+  });
+}
+
+async function readVersion(region: string, parameter: string): Promise<number | undefined> {
+  const { GetParameterCommand, ParameterNotFound, SSMClient } = (await import('@aws-sdk/client-ssm')).default;
+  return using(new SSMClient({ region }), async (client) => {
+    try {
+      const { Parameter: found } = await client.send(new GetParameterCommand({ Name: parameter }), bounded());
+      return Number(found?.Value);
+    } catch (error) {
+      if (error instanceof ParameterNotFound) return undefined;
+      throw error;
+    }
+  });
+}
+
+async function readPolicies(roleName: string): Promise<readonly string[]> {
+  const { IAMClient, ListAttachedRolePoliciesCommand } = (await import('@aws-sdk/client-iam')).default;
+  // IAM is a global service.
+  return using(new IAMClient({ region: 'us-east-1' }), async (client) => {
+    const list = new ListAttachedRolePoliciesCommand({ RoleName: roleName });
+    const { AttachedPolicies: attached = [] } = await client.send(list, bounded());
+    return attached.map(({ PolicyName: name }) => name ?? '');
+  });
+}

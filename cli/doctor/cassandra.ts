@@ -1,0 +1,215 @@
+/** Checks that the Cassandra cluster is up and matches its plan: nodes, replication, roles, permissions and schema. */
+
+import {
+  KEYSPACES,
+  type Replication,
+  replicationOf,
+  systemReplication,
+} from '../../app/cassandra/admin/cluster-plan.ts';
+import { LoginRefused, RingAtFault } from '../../app/cassandra/admin/connect-error.ts';
+import { type CqlSession, openCqlSession } from '../../app/cassandra/admin/cql-session.ts';
+import { findLocationErrors } from '../../app/cassandra/admin/locations.ts';
+import { newestOf, type RingLogin, type RingLogins, type ServiceRole } from '../../app/cassandra/admin/logins.ts';
+import {
+  describeReplication,
+  isReplicated,
+  readReplication,
+  regionsWithRows,
+  replicationText,
+} from '../../app/cassandra/admin/replication.ts';
+import { DEFAULT_SUPERUSER } from '../../app/cassandra/admin/sessions.ts';
+import {
+  diffPermissions,
+  otherRoles,
+  roleStateOf,
+  SERVICE_ROLES,
+  unplannedRoleFix,
+} from '../../app/cassandra/admin/steps/roles.ts';
+import { SYSTEM_KEYSPACES } from '../../app/cassandra/admin/steps/system-keyspaces.ts';
+import { keepsReplicas, REPLICATION_MISMATCH_FIX } from '../../app/cassandra/admin/steps/verify-topology.ts';
+import { explain } from '../../app/cli/explain.ts';
+import { activeFence } from '../../app/storage/cassandra/fences.ts';
+import { schemaDisagreement } from '../../app/storage/cassandra/schema-agreement.ts';
+import { checkSchema, SchemaRefused } from '../../app/storage/cassandra/schema-version.ts';
+import { rollCommand } from '../cassandra/cluster/one-schema.ts';
+import { type ClusterTarget, initCommand, loginsOf } from '../cassandra/cluster/target.ts';
+import { type Check, checkEach, type Finding } from './finding.ts';
+import { checkNodeHeartbeats } from './ring-nodes.ts';
+import { checkRepairs } from './ring-repairs.ts';
+
+export const cassandraCheck: Check = {
+  name: 'ring',
+  async run({ environment, contact }) {
+    const { ringTargetOf } = await import('../cassandra/cluster/environment-target.ts');
+    const target = ringTargetOf(environment, { contact });
+    return target === undefined ? [] : checkCassandra(target);
+  },
+};
+
+/** Runs all cluster checks, or reports why no connection could be opened. */
+export async function checkCassandra(target: ClusterTarget): Promise<readonly Finding[]> {
+  let session: CqlSession;
+  try {
+    session = await openCqlSession(target.contact, await target.login('operator'));
+  } catch (error) {
+    return [connectionFailure(error, target)];
+  }
+  try {
+    return await runChecks(target, session);
+  } finally {
+    await session.close();
+  }
+}
+
+/**
+ * An unreachable cluster is inconclusive: it does not exist before the first deploy, and most hosts have no route to
+ * it.
+ */
+function connectionFailure(error: unknown, target: ClusterTarget): Finding {
+  const { contact } = target;
+  const subject = `ring at ${contact.host}:${contact.port}`;
+  const remedy = `for a new cluster, run ${initCommand(target)}; otherwise store the role's current password in its secret`;
+  return loginFailure(error, { subject, remedy }) ?? { subject, verdict: 'cannot-tell', detail: explain(error) };
+}
+
+/** Reports a failed login to a reachable node. @param remedy the fix for a rejected password. */
+function loginFailure(error: unknown, { subject, remedy }: { subject: string; remedy: string }): Finding | undefined {
+  if (error instanceof LoginRefused) return { subject, verdict: 'fault', detail: error.message, remedy };
+  if (!(error instanceof RingAtFault)) return undefined;
+  return { subject, verdict: 'fault', detail: error.what, remedy: error.remedy };
+}
+
+async function runChecks(target: ClusterTarget, session: CqlSession): Promise<readonly Finding[]> {
+  const { plan, login } = target;
+  const system = systemReplication(plan);
+  const keyspaces: readonly (readonly [string, Replication])[] = [
+    ...SYSTEM_KEYSPACES.map((name) => [name, system] as const),
+    ...KEYSPACES.map((name) => [name, replicationOf(plan, name)] as const),
+  ];
+  const checks: readonly { readonly subject: string; readonly find: () => Promise<Finding | readonly Finding[]> }[] = [
+    { subject: 'ring nodes', find: () => checkNodeHeartbeats(session, target) },
+    { subject: 'ring repairs', find: () => checkRepairs(target) },
+    { subject: 'ring places', find: () => checkNodeLocations(session, plan) },
+    ...keyspaces.map(([name, wanted]) => ({
+      subject: `keyspace ${name}`,
+      find: () => checkKeyspace(session, { name, wanted, target }),
+    })),
+    { subject: 'ring role operator', find: () => checkOperatorRole(target) },
+    ...SERVICE_ROLES.map((role) => ({
+      subject: `ring role ${role}`,
+      find: async () => checkRole(session, { role, target, login: await login(role) }),
+    })),
+    { subject: `ring role ${DEFAULT_SUPERUSER}`, find: () => findDefaultSuperuser(session, target) },
+    { subject: 'other ring roles', find: async () => findOtherRoles(session, await loginsOf(target)) },
+    { subject: 'ring schema', find: () => checkSchemaState(session, target) },
+    { subject: 'fences', find: () => findFences(session) },
+  ];
+  return checkEach(checks, { subject: ({ subject }) => subject, find: ({ find }) => find() });
+}
+
+async function checkNodeLocations(session: CqlSession, plan: ClusterTarget['plan']): Promise<readonly Finding[]> {
+  const subject = 'ring places';
+  const faults = await findLocationErrors(session, plan);
+  if (faults.length === 0) return [{ subject, verdict: 'ok', detail: 'data centers and racks match the plan' }];
+  return faults.map(({ what, remedy }) => ({ subject, verdict: 'fault', detail: what, remedy }));
+}
+
+async function checkKeyspace(
+  session: CqlSession,
+  { name, wanted, target }: { name: string; wanted: Replication; target: ClusterTarget },
+): Promise<Finding> {
+  const subject = `keyspace ${name}`;
+  const found = await readReplication(session, name);
+  const text = replicationText(wanted);
+  if (isReplicated(found, wanted)) return { subject, verdict: 'ok', detail: `replicas ${text}` };
+  const remedy = keepsReplicas(name, found) ? REPLICATION_MISMATCH_FIX : initCommand(target);
+  return { subject, verdict: 'fault', detail: `${describeReplication(found)}, expected ${text}`, remedy };
+}
+
+async function checkRole(
+  session: CqlSession,
+  { role, target, login }: { role: ServiceRole; target: ClusterTarget; login: RingLogin },
+): Promise<Finding> {
+  const subject = `ring role ${role}`;
+  const fault = (detail: string): Finding => ({ subject, verdict: 'fault', detail, remedy: initCommand(target) });
+  const roleState = await roleStateOf(session, login.username);
+  if (roleState === undefined) return fault('does not exist or cannot log in');
+  if (roleState.isSuperuser) return fault('is a superuser');
+  try {
+    await (await openCqlSession(target.contact, newestOf(login))).close();
+  } catch (error) {
+    const refused = loginFailure(error, { subject, remedy: initCommand(target) });
+    if (refused === undefined) throw error;
+    return refused;
+  }
+  const { missing, excess } = await diffPermissions(session, { role, name: login.username });
+  const formatPermissions = (permissions: typeof missing) =>
+    permissions.map(({ permission, resource }) => `${permission} on ${resource}`).join(', ');
+  if (missing.length > 0) return fault(`lacks ${formatPermissions(missing)}`);
+  if (excess.length > 0) return fault(`has excess permissions: ${formatPermissions(excess)}`);
+  return { subject, verdict: 'ok', detail: 'can log in and has exactly the required permissions' };
+}
+
+/** Tests the newest password separately, because the current session may have fallen back to the previous one. */
+async function checkOperatorRole(target: ClusterTarget): Promise<Finding> {
+  const subject = 'ring role operator';
+  const login = await target.login('operator');
+  if (login.before !== undefined) {
+    try {
+      await (await openCqlSession(target.contact, newestOf(login))).close();
+    } catch (error) {
+      const refused = loginFailure(error, { subject, remedy: initCommand(target) });
+      if (refused === undefined) throw error;
+      return refused;
+    }
+  }
+  return { subject, verdict: 'ok', detail: 'can log in with the newest password in its secret' };
+}
+
+async function findDefaultSuperuser(session: CqlSession, target: ClusterTarget): Promise<Finding> {
+  const subject = `ring role ${DEFAULT_SUPERUSER}`;
+  if ((await roleStateOf(session, DEFAULT_SUPERUSER)) === undefined)
+    return { subject, verdict: 'ok', detail: 'has been removed' };
+  const remedy = initCommand(target);
+  return { subject, verdict: 'fault', detail: 'still exists, and its default password is public', remedy };
+}
+
+async function findOtherRoles(session: CqlSession, logins: RingLogins): Promise<readonly Finding[]> {
+  const subject = 'other ring roles';
+  const others = await otherRoles(session, logins);
+  if (others.length === 0) return [{ subject, verdict: 'ok', detail: 'there are none' }];
+  return others.map((role) => ({
+    subject,
+    verdict: 'fault',
+    detail: `unexpected role ${role}`,
+    remedy: unplannedRoleFix(role),
+  }));
+}
+
+async function checkSchemaState(session: CqlSession, { plan, named }: ClusterTarget): Promise<readonly Finding[]> {
+  const subject = 'ring schema';
+  const addresses = plan.nodes.map(({ address }) => address);
+  const disagreement = await schemaDisagreement(session, addresses);
+  const remedy = `running nodes agree within seconds: start any that are down, then restart any that still disagree: ${rollCommand({ named })}`;
+  const agreement: readonly Finding[] =
+    disagreement === undefined
+      ? []
+      : [{ subject, verdict: 'fault', detail: `schema disagreement: ${disagreement}`, remedy }];
+  try {
+    await checkSchema(session);
+    return [...agreement, { subject, verdict: 'ok', detail: 'compatible with this release' }];
+  } catch (error) {
+    if (!(error instanceof SchemaRefused)) throw error;
+    // The storage layer suggests the command without its target, so append the target.
+    const toRun = error.remedy.replace(/^run (picl-idp cluster \w+)$/, `npx $1 ${named}`);
+    return [...agreement, { subject, verdict: 'fault', detail: error.what, remedy: toRun }];
+  }
+}
+
+/** A fence is deliberate, so the check passes. It is reported because it explains rejected requests and 503s. */
+async function findFences(session: CqlSession): Promise<Finding> {
+  const rows = await session.read("SELECT region, fenced, at FROM picl.fences WHERE scope = 'all'");
+  const fence = activeFence(rows, await regionsWithRows(session));
+  const detail = fence === undefined ? 'no region is fenced' : `${fence.region} is fenced by an operator`;
+  return { subject: 'fences', verdict: 'ok', detail };
+}

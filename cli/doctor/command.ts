@@ -1,0 +1,28 @@
+/** Defines `picl-idp doctor`, which checks prerequisites that CloudFormation cannot set up. */
+
+import { resolveNs } from 'node:dns/promises';
+import { Command } from 'commander';
+import { jsonOption } from '../../app/cli/options.ts';
+import { assemblyOption, contactOption, ringOption } from '../options.ts';
+import type { DoctorOptions } from './examine.ts';
+
+export function doctorCommand(): Command {
+  return new Command('doctor')
+    .description('Checks the AWS account (roles, quotas, DNS, SES) and the Cassandra cluster (nodes, logins, schema).')
+    .argument('[environment]', 'for example prod')
+    .addOption(ringOption())
+    .addOption(contactOption())
+    .option('--fix', 'create missing service-linked roles; changes nothing else', false)
+    .addOption(assemblyOption())
+    .addOption(jsonOption())
+    .addHelpText('after', '\nExits with code 1 if a check fails.')
+    .action(async (environment: string | undefined, options: DoctorOptions) => {
+      // Imported lazily to keep `--help` fast.
+      const [{ examine }, { loadEnvironment }] = await Promise.all([
+        import('./examine.ts'),
+        import('../../regions/environments.ts'),
+      ]);
+      const loaded = environment === undefined ? undefined : loadEnvironment(environment);
+      process.exitCode = await examine(loaded, options, { output: console, resolveNs });
+    });
+}

@@ -1,0 +1,88 @@
+/** Checks that the public zone exists, that its parent zone delegates to its name servers, and then its CAA records. */
+
+import { resolveCaa } from 'node:dns/promises';
+import { bounded, using } from '../../app/cli/aws.ts';
+import { findCaa } from './caa.ts';
+import { type Check, type CheckContext, checkEach, type Finding } from './finding.ts';
+
+/** DNS error codes that mean the record does not exist. */
+const NO_RECORD_CODES: readonly string[] = ['ENOTFOUND', 'ENODATA'];
+
+export const delegationCheck: Check = {
+  name: 'public zone',
+  async run(examination) {
+    const {
+      environment: { publicZone, accountsName, tokensName },
+      resolveNs,
+    } = examination;
+    // Internal DNS names are subdomains of the zone name.
+    const names = [publicZone.name, accountsName, tokensName];
+    const zone = await checkEach([publicZone.id], {
+      subject: subjectOf,
+      find: (id) => checkZone(id, { names, resolveNs }),
+    });
+    // Until the zone is delegated, public DNS does not show the CAA records that a CA will see.
+    if (zone.some(({ verdict }) => verdict !== 'ok')) return zone;
+    return [...zone, ...(await findCaa(examination, examination.resolveCaa ?? resolveCaa))];
+  },
+};
+
+async function checkZone(
+  id: string,
+  { names, resolveNs }: { names: readonly string[]; resolveNs: CheckContext['resolveNs'] },
+): Promise<Finding> {
+  const subject = subjectOf(id);
+  const zone = await readZone(id);
+  if (zone === undefined) {
+    const remedy =
+      "create the hosted zone or correct its id in the environment's configuration, then run npm run synth";
+    return { subject, verdict: 'fault', detail: 'the account has no public hosted zone with this id', remedy };
+  }
+  const { name, servers } = zone;
+  const outside = names.filter((one) => one !== name && !one.endsWith(`.${name}`));
+  if (outside.length > 0) {
+    const detail = `is ${name}, which does not contain ${outside.join(', ')}`;
+    return { subject, verdict: 'fault', detail, remedy: 'correct the hosted zone id in the configuration' };
+  }
+  const delegated = (await resolvePublicNameServers(name, resolveNs)).map(normalizeDnsName).sort();
+  if (delegated.join() === servers.join()) return { subject, verdict: 'ok', detail: `${name} is delegated` };
+  const detail = `${name} is delegated to ${delegated.join(', ') || 'no name servers'}, expected ${servers.join(', ')}`;
+  const remedy = `at the parent zone or the registrar of ${name}, set NS records to ${servers.join(', ')}`;
+  return { subject, verdict: 'fault', detail, remedy };
+}
+
+async function resolvePublicNameServers(
+  name: string,
+  resolveNs: CheckContext['resolveNs'],
+): Promise<readonly string[]> {
+  try {
+    return await resolveNs(name);
+  } catch (error) {
+    if (error instanceof Error && 'code' in error && NO_RECORD_CODES.includes(String(error.code))) return [];
+    throw error;
+  }
+}
+
+async function readZone(id: string): Promise<{ name: string; servers: readonly string[] } | undefined> {
+  const { GetHostedZoneCommand, NoSuchHostedZone, Route53Client } = (await import('@aws-sdk/client-route-53')).default;
+  // Route 53 is a global service.
+  return using(new Route53Client({ region: 'us-east-1' }), async (client) => {
+    try {
+      const found = await client.send(new GetHostedZoneCommand({ Id: id }), bounded());
+      if (found.HostedZone?.Config?.PrivateZone === true) return undefined;
+      const servers = (found.DelegationSet?.NameServers ?? []).map(normalizeDnsName).sort();
+      return { name: normalizeDnsName(found.HostedZone?.Name ?? ''), servers };
+    } catch (error) {
+      if (error instanceof NoSuchHostedZone) return undefined;
+      throw error;
+    }
+  });
+}
+
+function normalizeDnsName(name: string): string {
+  return name.toLowerCase().replace(/\.$/, '');
+}
+
+function subjectOf(zoneId: string): string {
+  return `zone ${zoneId}`;
+}

@@ -1,0 +1,93 @@
+/** Compares the CloudFormation execution role's permissions with those listed in the resource type schemas. */
+
+import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
+import { bounded, using } from '../../app/cli/aws.ts';
+import { resourcesOf } from '../assembly.ts';
+import { type Check, checkEach, type Finding } from './finding.ts';
+
+interface Statement {
+  readonly Effect: string;
+  readonly Action?: string | readonly string[];
+}
+
+const SUBJECT = 'rights of CloudFormation';
+
+export const deployPermissionsCheck: Check = {
+  name: SUBJECT,
+  async run({ stacks }) {
+    const [first] = stacks.filter(({ executionRoleArn }) => executionRoleArn !== undefined);
+    if (first?.executionRoleArn === undefined) return [];
+    const role = first.executionRoleArn.slice(first.executionRoleArn.lastIndexOf('/') + 1);
+    const types = [...new Set(resourcesOf(stacks).map(({ resource }) => resource.Type))].sort();
+    return checkEach([role], {
+      subject: () => SUBJECT,
+      find: () => checkPermissions(role, { region: first.region, types }),
+    });
+  },
+};
+
+/** The schemas list more actions than a deploy needs, so a missing action is inconclusive rather than a failure. */
+async function checkPermissions(
+  role: string,
+  { region, types }: { readonly region: string; readonly types: readonly string[] },
+): Promise<Finding> {
+  const statements = await readStatements(role);
+  const { CloudFormationClient } = (await import('@aws-sdk/client-cloudformation')).default;
+  return using(new CloudFormationClient({ region }), async (client): Promise<Finding> => {
+    const denied: string[] = [];
+    // Sequential, to avoid API throttling.
+    for (const type of types) {
+      const actions = (await listedActions(client, type)).filter((action) => !isAllowed(statements, action));
+      if (actions.length > 0) denied.push(`${type} (${actions.join(', ')})`);
+    }
+    if (denied.length === 0)
+      return { subject: SUBJECT, verdict: 'ok', detail: `sufficient for ${types.length} resource types` };
+    const detail = `the execution role lacks permissions that may be needed for ${denied.join(', ')}`;
+    return { subject: SUBJECT, verdict: 'cannot-tell', detail };
+  });
+}
+
+/** Reads the statements of all policies attached to a role. */
+async function readStatements(RoleName: string): Promise<readonly Statement[]> {
+  const { GetPolicyCommand, GetPolicyVersionCommand, IAMClient, ListAttachedRolePoliciesCommand } = (
+    await import('@aws-sdk/client-iam')
+  ).default;
+  return using(new IAMClient({ region: 'us-east-1' }), async (client) => {
+    const list = new ListAttachedRolePoliciesCommand({ RoleName });
+    const { AttachedPolicies: attached = [] } = await client.send(list, bounded());
+    const documents = await Promise.all(
+      attached.map(async ({ PolicyArn }) => {
+        const { Policy: policy } = await client.send(new GetPolicyCommand({ PolicyArn }), bounded());
+        const get = new GetPolicyVersionCommand({ PolicyArn, VersionId: policy?.DefaultVersionId });
+        const { PolicyVersion: version } = await client.send(get, bounded());
+        return JSON.parse(decodeURIComponent(version?.Document ?? '{}')) as { Statement?: Statement | Statement[] };
+      }),
+    );
+    return documents.flatMap(({ Statement: statements = [] }) => statements);
+  });
+}
+
+/** Returns the IAM actions that the resource type's create, read, update and delete handlers declare. */
+async function listedActions(client: CloudFormationClient, TypeName: string): Promise<readonly string[]> {
+  const { DescribeTypeCommand } = (await import('@aws-sdk/client-cloudformation')).default;
+  const { Schema: schema = '{}' } = await client.send(
+    new DescribeTypeCommand({ Type: 'RESOURCE', TypeName }),
+    bounded(),
+  );
+  const { handlers = {} }: { handlers?: Record<string, { permissions?: string[] }> } = JSON.parse(schema);
+  return [...new Set(Object.values(handlers).flatMap(({ permissions = [] }) => permissions))].sort();
+}
+
+/** Ignores the statements' resources and conditions. */
+function isAllowed(statements: readonly Statement[], action: string): boolean {
+  const effects = statements
+    .filter(({ Action: patterns = [] }) => [patterns].flat().some((pattern) => matches(pattern, action)))
+    .map(({ Effect: effect }) => effect);
+  return effects.includes('Allow') && !effects.includes('Deny');
+}
+
+/** Matches an IAM wildcard pattern, case-insensitively. */
+function matches(pattern: string, action: string): boolean {
+  const parts = pattern.split('*').map((part) => part.replaceAll(/[.+?^${}()|[\]\\]/g, '\\$&'));
+  return new RegExp(`^${parts.join('.*')}$`, 'i').test(action);
+}

@@ -1,0 +1,120 @@
+/** Runs all `picl-idp doctor` checks and prints the findings as text or JSON. */
+
+import { type Endpoint, EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
+import { primaryRegion } from '../../regions/derived.ts';
+import type { Environment } from '../../regions/schema.ts';
+import { requireAccount, WrongAccount } from '../account.ts';
+import { readAssembly, stacksOf } from '../assembly.ts';
+import { openTarget } from '../cassandra/cluster/target.ts';
+import type { TemplatesOptions } from '../options.ts';
+import { alarmsCheck } from './alarms.ts';
+import { backupsCheck } from './backups.ts';
+import { bootstrapCheck } from './bootstrap.ts';
+import { cassandraCheck, checkCassandra } from './cassandra.ts';
+import { certificatesCheck } from './certificates.ts';
+import { delegationCheck } from './delegation.ts';
+import { deployPermissionsCheck } from './deploy-permissions.ts';
+import { type Check, type CheckContext, type Finding, inconclusive, type Verdict } from './finding.ts';
+import { healthChecksCheck } from './health-checks.ts';
+import { linkedRolesCheck } from './linked-roles.ts';
+import { mailCheck } from './mail.ts';
+import { mailIdentityCheck } from './mail-identity.ts';
+import { nameConflictsCheck } from './name-conflicts.ts';
+import { orphanedResourcesCheck } from './orphaned-resources.ts';
+import { quotasCheck } from './quotas.ts';
+import { regionFactsCheck } from './region-facts.ts';
+import { sharedImagesCheck } from './shared-images.ts';
+
+export interface DoctorOptions extends TemplatesOptions {
+  readonly fix: boolean;
+  readonly ring?: string;
+  readonly contact?: Endpoint;
+}
+
+const CHECKS: readonly Check[] = [
+  bootstrapCheck,
+  deployPermissionsCheck,
+  linkedRolesCheck,
+  sharedImagesCheck,
+  delegationCheck,
+  mailCheck,
+  mailIdentityCheck,
+  quotasCheck,
+  regionFactsCheck,
+  orphanedResourcesCheck,
+  nameConflictsCheck,
+  backupsCheck,
+  healthChecksCheck,
+  alarmsCheck,
+  certificatesCheck,
+  cassandraCheck,
+];
+
+const VERDICT_TEXTS: Readonly<Record<Verdict, string>> = { ok: 'ok', fault: 'FAULT', 'cannot-tell': 'unknown' };
+const VERDICT_WIDTH = 13;
+
+/**
+ * @param environment undefined to check only the Cassandra cluster described by the `--ring` file.
+ * @returns the exit code: 1 if a check fails.
+ */
+export async function examine(
+  environment: Environment | undefined,
+  { assembly, fix, json, ring, contact }: DoctorOptions,
+  { output, ...resolvers }: { output: Output } & Pick<CheckContext, 'resolveNs' | 'resolveCaa'>,
+): Promise<number> {
+  if (environment === undefined || ring !== undefined) {
+    const target = await openTarget({ environment: environment?.name, ring, contact });
+    return printFindings(target.plan.name, await checkCassandra(target), { json, output });
+  }
+  const all = readAssembly(assembly);
+  const stacks = stacksOf(all, environment.name);
+  const releaseStacks = all.filter((stack) => stack.environment === undefined && stack.account === environment.account);
+  const findings = await runChecks({ environment, stacks, releaseStacks, fix, contact, ...resolvers });
+  return printFindings(environment.name, findings, { json, output });
+}
+
+function printFindings(
+  environment: string,
+  findings: readonly Finding[],
+  { json, output }: { json: boolean; output: Output },
+): number {
+  const faults = findings.filter(({ verdict }) => verdict === 'fault').length;
+  if (json) output.log(JSON.stringify({ environment, faults, findings }));
+  else for (const line of textLines(environment, findings)) output.log(line);
+  return faults === 0 ? EXIT_OK : EXIT_FAILURE;
+}
+
+async function runChecks(context: CheckContext): Promise<readonly Finding[]> {
+  const credentials = await checkCredentials(context);
+  // Results from the wrong account would be meaningless, and `--fix` must not change that account.
+  if (credentials.verdict !== 'ok') return [credentials];
+  const found: Finding[] = [];
+  // Sequential, to avoid API throttling.
+  for (const check of CHECKS) {
+    found.push(...(await check.run(context).catch((error: unknown) => [inconclusive(check.name, error)])));
+  }
+  return [credentials, ...found];
+}
+
+async function checkCredentials({ environment }: CheckContext): Promise<Finding> {
+  const subject = 'credentials';
+  const { account } = environment;
+  try {
+    await requireAccount({ account, region: primaryRegion(environment).name });
+    return { subject, verdict: 'ok', detail: `account ${account}` };
+  } catch (error) {
+    if (!(error instanceof WrongAccount)) throw error;
+    const cause = error.cause instanceof Error ? ` (${error.cause.message})` : '';
+    const remedy = `use credentials for account ${account}, for example by setting AWS_PROFILE`;
+    return { subject, verdict: 'fault', detail: `${error.message}${cause}`, remedy };
+  }
+}
+
+function* textLines(environment: string, findings: readonly Finding[]) {
+  for (const { subject, verdict, detail, remedy } of findings) {
+    yield `${VERDICT_TEXTS[verdict].padEnd(VERDICT_WIDTH)}${subject}: ${detail}`;
+    if (remedy !== undefined) yield `${' '.repeat(VERDICT_WIDTH)}-> ${remedy}`;
+  }
+  const count = (verdict: Verdict) => findings.filter((finding) => finding.verdict === verdict).length;
+  yield `${environment}: ${count('ok')} ok, ${count('fault')} failed, ${count('cannot-tell')} unknown`;
+}

@@ -1,0 +1,46 @@
+/**
+ * Checks for IAM service-linked roles. AWS does not create all of them automatically, and a deploy fails without them.
+ */
+
+import { bounded, using } from '../../app/cli/aws.ts';
+import { resourcesOf } from '../assembly.ts';
+import { type Check, checkEach, type Finding } from './finding.ts';
+
+/** Maps each service to the resource types that need its role. */
+const SERVICES: Readonly<Record<string, readonly string[]>> = {
+  'autoscaling.amazonaws.com': ['AWS::AutoScaling::AutoScalingGroup'],
+  'elasticloadbalancing.amazonaws.com': ['AWS::ElasticLoadBalancingV2::LoadBalancer'],
+  'opensearchservice.amazonaws.com': ['AWS::OpenSearchService::Domain'],
+  'imagebuilder.amazonaws.com': ['AWS::ImageBuilder::Image', 'AWS::ImageBuilder::ImagePipeline'],
+  'backup.amazonaws.com': ['AWS::Backup::BackupPlan'],
+};
+
+export const linkedRolesCheck: Check = {
+  name: 'service-linked roles',
+  async run({ environment, stacks, fix }) {
+    const needed = Object.entries(SERVICES).filter(([, types]) => resourcesOf(stacks, ...types).length > 0);
+    const { default: iam } = await import('@aws-sdk/client-iam');
+    return using(new iam.IAMClient({ region: 'us-east-1' }), (client) =>
+      checkEach(needed, {
+        subject: ([service]) => subjectOf(service),
+        find: async ([service]): Promise<Finding> => {
+          const subject = subjectOf(service);
+          const list = new iam.ListRolesCommand({ PathPrefix: `/aws-service-role/${service}/` });
+          const { Roles: roles = [] } = await client.send(list, bounded());
+          if (roles.length > 0) return { subject, verdict: 'ok', detail: `${roles[0]?.RoleName}` };
+          if (!fix) {
+            const remedy = `run picl-idp doctor ${environment.name} --fix to create it`;
+            return { subject, verdict: 'fault', detail: 'does not exist', remedy };
+          }
+          const create = new iam.CreateServiceLinkedRoleCommand({ AWSServiceName: service });
+          const { Role: role } = await client.send(create, bounded());
+          return { subject, verdict: 'ok', detail: `${role?.RoleName}, just created` };
+        },
+      }),
+    );
+  },
+};
+
+function subjectOf(service: string): string {
+  return `service-linked role of ${service}`;
+}

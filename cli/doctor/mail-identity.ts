@@ -1,0 +1,70 @@
+/** Checks that the SES identity of the public zone can be created, or can be used where `mail.reuseIdentityIn` says that it exists. */
+
+import type { GetEmailIdentityResponse } from '@aws-sdk/client-sesv2';
+import { bounded, using } from '../../app/cli/aws.ts';
+import { type AssembledStack, resourcesOf } from '../assembly.ts';
+import { physicalIds } from '../deployed-stack.ts';
+import { type Check, checkEach, type Finding } from './finding.ts';
+
+export const mailIdentityCheck: Check = {
+  name: 'SES identity',
+  async run({ environment, stacks }) {
+    const sending = stacks.filter((stack) => resourcesOf([stack], 'AWS::SES::ConfigurationSet').length > 0);
+    return checkEach(sending, {
+      subject: subjectOf,
+      find: (stack) => findIdentity(stack, environment.publicZone.name),
+    });
+  },
+};
+
+async function findIdentity(stack: AssembledStack, domain: string): Promise<Finding> {
+  const { name, region } = stack;
+  const subject = subjectOf(stack);
+  const ok = (detail: string): Finding => ({ subject, verdict: 'ok', detail });
+  const fault = (detail: string, remedy: string): Finding => ({ subject, verdict: 'fault', detail, remedy });
+  const isCreated = resourcesOf([stack], 'AWS::SES::EmailIdentity').length > 0;
+  const stopReusing = `remove '${region}' from mail.reuseIdentityIn, then npm run synth`;
+  const identity = await readIdentity(region, domain);
+  if (identity === undefined) {
+    return isCreated
+      ? ok(`the deploy creates ${domain}`)
+      : fault(`${domain} does not exist, so it cannot be reused`, stopReusing);
+  }
+  if (await ownsIdentity(stack, domain)) {
+    return isCreated
+      ? ok(`${domain} belongs to ${name}`)
+      : fault(`${domain} belongs to ${name}, whose next deploy would delete it`, stopReusing);
+  }
+  if (isCreated) {
+    const remedy = `to send with it as it is, add '${region}' to mail.reuseIdentityIn of the environment, then npm run synth`;
+    return fault(`${domain} exists and does not belong to ${name}, whose deploy would fail`, remedy);
+  }
+  if (identity.VerifiedForSendingStatus === true) return ok(`${domain} is verified, and is reused`);
+  return fault(
+    `${domain} is not verified, so SES rejects all mail`,
+    `finish its verification in the SES console in ${region}`,
+  );
+}
+
+/** The identity's physical id is its domain. So is that of a DNS record at the zone's apex, hence the logical id. */
+async function ownsIdentity({ name, region }: AssembledStack, domain: string): Promise<boolean> {
+  const { CloudFormationClient } = (await import('@aws-sdk/client-cloudformation')).default;
+  const ids = await using(new CloudFormationClient({ region }), (client) => physicalIds(client, name));
+  return [...ids].some(([logicalId, physicalId]) => logicalId.startsWith('MailIdentity') && physicalId === domain);
+}
+
+async function readIdentity(region: string, domain: string): Promise<GetEmailIdentityResponse | undefined> {
+  const { GetEmailIdentityCommand, NotFoundException, SESv2Client } = (await import('@aws-sdk/client-sesv2')).default;
+  return using(new SESv2Client({ region }), async (client) => {
+    try {
+      return await client.send(new GetEmailIdentityCommand({ EmailIdentity: domain }), bounded());
+    } catch (error) {
+      if (error instanceof NotFoundException) return undefined;
+      throw error;
+    }
+  });
+}
+
+function subjectOf({ region }: AssembledStack): string {
+  return `SES identity ${region}`;
+}

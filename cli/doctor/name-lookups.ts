@@ -1,0 +1,146 @@
+/** Lookups, by resource type, that check whether a name is already in use in AWS. */
+
+import { bounded, isAwsError, using } from '../../app/cli/aws.ts';
+import type { Properties } from '../assembly.ts';
+
+interface NamedResource {
+  readonly region: string;
+  readonly name: string;
+  readonly properties: Properties;
+}
+
+interface NameLookup {
+  readonly kind: string;
+  /** The template property that holds the name. */
+  readonly property: string;
+  /** @default - delete it, or rename the environment */
+  readonly remedy?: string;
+  exists(resource: NamedResource): Promise<boolean>;
+}
+
+/** Exceeds the record sets of any one name: one per type, and one per region with latency routing. */
+const RECORD_SETS_MAX = 100;
+
+/** Log groups and Image Builder components are in `orphaned-resources.ts`, the SES identity in `mail-identity.ts`. */
+export const NAME_LOOKUPS: Readonly<Partial<Record<string, NameLookup>>> = {
+  'AWS::KMS::Alias': {
+    kind: 'KMS alias',
+    property: 'AliasName',
+    remedy:
+      'if an earlier deploy of this environment left it, import it into the stack: its key may still encrypt data',
+    async exists({ region, name }) {
+      const { DescribeKeyCommand, KMSClient } = (await import('@aws-sdk/client-kms')).default;
+      const command = new DescribeKeyCommand({ KeyId: name });
+      return using(new KMSClient({ region }), (client) =>
+        isFound(client.send(command, bounded()), 'NotFoundException'),
+      );
+    },
+  },
+  'AWS::SES::ConfigurationSet': {
+    kind: 'SES configuration set',
+    property: 'Name',
+    async exists({ region, name }) {
+      const { GetConfigurationSetCommand, SESv2Client } = (await import('@aws-sdk/client-sesv2')).default;
+      const command = new GetConfigurationSetCommand({ ConfigurationSetName: name });
+      return using(new SESv2Client({ region }), (client) =>
+        isFound(client.send(command, bounded()), 'NotFoundException'),
+      );
+    },
+  },
+  'AWS::SSM::Document': {
+    kind: 'SSM document',
+    property: 'Name',
+    async exists({ region, name }) {
+      const { DescribeDocumentCommand, SSMClient } = (await import('@aws-sdk/client-ssm')).default;
+      const command = new DescribeDocumentCommand({ Name: name });
+      return using(new SSMClient({ region }), (client) => isFound(client.send(command, bounded()), 'InvalidDocument'));
+    },
+  },
+  'AWS::SecretsManager::Secret': {
+    kind: 'secret',
+    property: 'Name',
+    remedy:
+      'if an earlier deploy of this environment left it, import it into the stack, or delete it without a recovery window if no data needs it',
+    async exists({ region, name }) {
+      const { DescribeSecretCommand, SecretsManagerClient } = (await import('@aws-sdk/client-secrets-manager')).default;
+      const command = new DescribeSecretCommand({ SecretId: name });
+      return using(new SecretsManagerClient({ region }), (client) =>
+        isFound(client.send(command, bounded()), 'ResourceNotFoundException'),
+      );
+    },
+  },
+  'AWS::SQS::Queue': {
+    kind: 'SQS queue',
+    property: 'QueueName',
+    async exists({ region, name }) {
+      const { ListQueuesCommand, SQSClient } = (await import('@aws-sdk/client-sqs')).default;
+      const list = new ListQueuesCommand({ QueueNamePrefix: name });
+      const { QueueUrls: urls = [] } = await using(new SQSClient({ region }), (client) => client.send(list, bounded()));
+      return urls.some((url) => url.endsWith(`/${name}`));
+    },
+  },
+  'AWS::SNS::Topic': {
+    kind: 'SNS topic',
+    property: 'TopicName',
+    async exists({ region, name }) {
+      const { paginateListTopics, SNSClient } = (await import('@aws-sdk/client-sns')).default;
+      return using(new SNSClient({ region }), async (client) => {
+        for await (const { Topics: topics = [] } of paginateListTopics({ client }, {}, bounded())) {
+          if (topics.some(({ TopicArn: arn }) => arn?.endsWith(`:${name}`))) return true;
+        }
+        return false;
+      });
+    },
+  },
+  'AWS::Backup::BackupVault': {
+    kind: 'backup vault',
+    property: 'BackupVaultName',
+    // DescribeBackupVault reports a missing vault as AccessDenied.
+    async exists({ region, name }) {
+      const { BackupClient, paginateListBackupVaults } = (await import('@aws-sdk/client-backup')).default;
+      return using(new BackupClient({ region }), async (client) => {
+        for await (const { BackupVaultList: vaults = [] } of paginateListBackupVaults({ client }, {}, bounded())) {
+          if (vaults.some(({ BackupVaultName }) => BackupVaultName === name)) return true;
+        }
+        return false;
+      });
+    },
+  },
+  'AWS::Route53::RecordSet': {
+    kind: 'DNS record',
+    property: 'Name',
+    remedy: 'delete the record if nothing uses it; otherwise choose another accountsName or tokensName',
+    exists: hasConflictingRecord,
+  },
+};
+
+async function hasConflictingRecord({ region, name, properties }: NamedResource): Promise<boolean> {
+  const { HostedZoneId: zoneId, Type: type, Region: latencyRegion } = properties;
+  // A zone that is a reference is a private zone that our stacks create.
+  if (typeof zoneId !== 'string') return false;
+  const { ListResourceRecordSetsCommand, Route53Client } = (await import('@aws-sdk/client-route-53')).default;
+  const list = new ListResourceRecordSetsCommand({
+    HostedZoneId: zoneId,
+    StartRecordName: name,
+    MaxItems: RECORD_SETS_MAX,
+  });
+  const { ResourceRecordSets: records = [] } = await using(new Route53Client({ region }), (client) =>
+    client.send(list, bounded()),
+  );
+  return (
+    records
+      .filter((record) => record.Name === `${name}.` && (record.Type === type || record.Type === 'CNAME'))
+      // Only latency records of different regions can share a name and type.
+      .some((record) => record.Region === undefined || latencyRegion === undefined || record.Region === latencyRegion)
+  );
+}
+
+async function isFound(response: Promise<unknown>, notFoundError: string): Promise<boolean> {
+  try {
+    await response;
+    return true;
+  } catch (error) {
+    if (isAwsError(error, notFoundError)) return false;
+    throw error;
+  }
+}

@@ -1,0 +1,159 @@
+/** Verifies the templates' assumptions about each region: Availability Zones, instance types, prefix lists and AMIs. */
+
+import type { _InstanceType, EC2Client } from '@aws-sdk/client-ec2';
+import { bounded, using } from '../../app/cli/aws.ts';
+import { INSTANCE_TYPES } from '../../regions/aws-facts.ts';
+import { BAKE_COMMAND, isPlaceholderImage } from '../../regions/baked-images.ts';
+import type { Region } from '../../regions/schema.ts';
+import { type AssembledStack, resourcesOf } from '../assembly.ts';
+import { instanceGroups } from '../instance-groups.ts';
+import { type Check, checkEach, type Finding } from './finding.ts';
+
+type Lookup = (
+  client: EC2Client,
+  place: { readonly region: Region; readonly stacks: readonly AssembledStack[] },
+) => Promise<Finding>;
+
+const PREFIX_LIST = /"(?:Destination|Source)PrefixListId":"(pl-[0-9a-f]+)"/g;
+const SSM_IMAGE = 'ssm:';
+const MIB_PER_GIB = 1024;
+
+/** AZ names map to different AZ ids in each account. Cassandra racks use the id, but instances are placed by name. */
+const zones: Lookup = async (client, { region }) => {
+  const subject = `zones ${region.name}`;
+  const { DescribeAvailabilityZonesCommand } = (await import('@aws-sdk/client-ec2')).default;
+  const { AvailabilityZones: known = [] } = await client.send(new DescribeAvailabilityZonesCommand(), bounded());
+  const ids = new Map(known.map(({ ZoneName: name, ZoneId: id }) => [name, id]));
+  const wrong = region.zones.filter(({ name, id }) => ids.get(name) !== id);
+  if (wrong.length === 0) {
+    const configured = region.zones.map(({ id }) => id);
+    return { subject, verdict: 'ok', detail: configured.sort().join(', ') };
+  }
+  const detail = wrong
+    .map(({ name, id }) => `${name} is ${ids.get(name) ?? 'unknown'}, but the templates use ${id}`)
+    .join('; ');
+  const right = [...ids].map(([name, id]) => `${name} ${id}`).join(', ');
+  return { subject, verdict: 'fault', detail, remedy: `configure this account's Availability Zones: ${right}` };
+};
+
+const prefixLists: Lookup = async (client, { region: { name: region }, stacks }) => {
+  const subject = `address list of S3 ${region}`;
+  const text = JSON.stringify(stacks.map(({ template }) => template.Resources));
+  const configured = [...new Set([...text.matchAll(PREFIX_LIST)].map(([, id = '']) => id))];
+  if (configured.length === 0) return { subject, verdict: 'ok', detail: 'not used by the templates' };
+  const { DescribeManagedPrefixListsCommand } = (await import('@aws-sdk/client-ec2')).default;
+  const name = `com.amazonaws.${region}.s3`;
+  const describe = new DescribeManagedPrefixListsCommand({ Filters: [{ Name: 'prefix-list-name', Values: [name] }] });
+  const { PrefixLists: lists = [] } = await client.send(describe, bounded());
+  const real = lists.map(({ PrefixListId: id }) => id ?? '');
+  const wrong = configured.filter((id) => !real.includes(id));
+  if (wrong.length === 0) return { subject, verdict: 'ok', detail: configured.join(', ') };
+  const detail = `the templates use ${wrong.join(', ')}, but ${name} is ${real.join(', ') || 'missing'}`;
+  return {
+    subject,
+    verdict: 'fault',
+    detail,
+    remedy: "correct the region's S3 prefix list id in the AWS facts that the templates use",
+  };
+};
+
+const images: Lookup = async (client, { region: { name: region }, stacks }) => {
+  const subject = `machine images ${region}`;
+  const configured = [...new Set(instanceGroups(stacks).flatMap(({ imageId }) => imageId ?? []))];
+  const ids = configured.filter((id) => id.startsWith('ami-'));
+  if (ids.length === 0) return { subject, verdict: 'ok', detail: 'baked during the deploy' };
+  const remedy = `${BAKE_COMMAND}, then npm run synth`;
+  if (ids.some(isPlaceholderImage)) return { subject, verdict: 'fault', detail: 'not baked yet', remedy };
+  const { DescribeImagesCommand } = (await import('@aws-sdk/client-ec2')).default;
+  // A filter finds the ids that exist; a list of ids would fail at the first unknown one.
+  const describe = new DescribeImagesCommand({ Filters: [{ Name: 'image-id', Values: ids }] });
+  const { Images: found = [] } = await client.send(describe, bounded());
+  const missing = ids.filter(
+    (id) => !found.some(({ ImageId: known, State: state }) => known === id && state === 'available'),
+  );
+  if (missing.length === 0) return { subject, verdict: 'ok', detail: ids.join(', ') };
+  const detail = `the account cannot use ${missing.join(', ')}`;
+  return { subject, verdict: 'fault', detail, remedy };
+};
+
+/** Checks that the SSM parameter for each image recipe's parent AMI exists. */
+const parentImages: Lookup = async (_client, { region: { name: region }, stacks }) => {
+  const subject = `parent of machine images ${region}`;
+  const parents = resourcesOf(stacks, 'AWS::ImageBuilder::ImageRecipe').map(
+    ({ resource }) => resource.Properties?.['ParentImage'],
+  );
+  const names = [...new Set(parents.map(String))].filter((parent) => parent.startsWith(SSM_IMAGE));
+  if (names.length === 0) return { subject, verdict: 'ok', detail: 'the templates bake no images' };
+  const { GetParametersCommand, SSMClient } = (await import('@aws-sdk/client-ssm')).default;
+  return using(new SSMClient({ region }), async (client): Promise<Finding> => {
+    const get = new GetParametersCommand({ Names: names.map((name) => name.slice(SSM_IMAGE.length)) });
+    const { InvalidParameters: invalid = [] } = await client.send(get, bounded());
+    if (invalid.length === 0) return { subject, verdict: 'ok', detail: names.join(', ') };
+    const detail = `SSM parameter not found: ${invalid.join(', ')}`;
+    return {
+      subject,
+      verdict: 'fault',
+      detail,
+      remedy: 'pin the parent image to a date that its vendor has published',
+    };
+  });
+};
+
+/** Checks that each instance type has the expected vCPUs and memory, and is offered in every configured AZ. */
+const instanceTypes: Lookup = async (client, { region, stacks }) => {
+  const subject = `instance types ${region.name}`;
+  const types = [...new Set(instanceGroups(stacks).map(({ instanceType }) => instanceType))].sort();
+  if (types.length === 0) return { subject, verdict: 'ok', detail: 'the templates have no instances' };
+  const { DescribeInstanceTypeOfferingsCommand, DescribeInstanceTypesCommand } = (await import('@aws-sdk/client-ec2'))
+    .default;
+  const describe = new DescribeInstanceTypesCommand({ InstanceTypes: types as _InstanceType[] });
+  const offerings = new DescribeInstanceTypeOfferingsCommand({
+    LocationType: 'availability-zone-id',
+    Filters: [{ Name: 'instance-type', Values: types }],
+  });
+  const [{ InstanceTypes: described = [] }, { InstanceTypeOfferings: offered = [] }] = await Promise.all([
+    client.send(describe, bounded()),
+    client.send(offerings, bounded()),
+  ]);
+  const mismatches = described.flatMap(({ InstanceType: type = '', VCpuInfo: cpu, MemoryInfo: memory }) => {
+    const configured = INSTANCE_TYPES[type];
+    const gib = (memory?.SizeInMiB ?? 0) / MIB_PER_GIB;
+    if (configured === undefined || (configured.vcpus === cpu?.DefaultVCpus && configured.memoryGiB === gib)) return [];
+    return [
+      `${type} has ${cpu?.DefaultVCpus} vCPUs and ${gib} GiB, expected ${configured.vcpus} and ${configured.memoryGiB}`,
+    ];
+  });
+  const unavailable = types.flatMap((type) =>
+    region.zones
+      .filter(({ id }) => !offered.some((one) => one.InstanceType === type && one.Location === id))
+      .map(({ id }) => `${type} is not offered in ${id}`),
+  );
+  if (mismatches.length + unavailable.length === 0) return { subject, verdict: 'ok', detail: types.join(', ') };
+  const remedy = 'configure another instance type or Availability Zone, or correct INSTANCE_TYPES';
+  return { subject, verdict: 'fault', detail: [...mismatches, ...unavailable].join('; '), remedy };
+};
+
+const LOOKUPS: Readonly<Record<string, Lookup>> = {
+  zones,
+  'instance types': instanceTypes,
+  'address list of S3': prefixLists,
+  'machine images': images,
+  'parent of machine images': parentImages,
+};
+
+export const regionFactsCheck: Check = {
+  name: 'facts of the regions',
+  async run({ environment, stacks }) {
+    const { EC2Client } = (await import('@aws-sdk/client-ec2')).default;
+    const each = environment.regions.flatMap((region) =>
+      Object.entries(LOOKUPS).map(([what, look]) => ({ region, what, look })),
+    );
+    return checkEach(each, {
+      subject: ({ region, what }) => `${what} ${region.name}`,
+      find: ({ region, look }) => {
+        const own = stacks.filter((stack) => stack.region === region.name);
+        return using(new EC2Client({ region: region.name }), (client) => look(client, { region, stacks: own }));
+      },
+    });
+  },
+};

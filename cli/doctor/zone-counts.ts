@@ -1,0 +1,60 @@
+/** Checks that load balancers report healthy targets per Availability Zone, which the empty-AZ alarms depend on. */
+
+import type { CloudWatchClient, Metric } from '@aws-sdk/client-cloudwatch';
+import { bounded } from '../../app/cli/aws.ts';
+import type { Finding } from './finding.ts';
+
+const ZONE = 'AvailabilityZone';
+const LOOKBACK_MINUTES = 15;
+
+/**
+ * AWS does not document whether a cross-zone load balancer counts all targets in each AZ's metric. If it does, the
+ * alarm for an AZ without healthy instances can never fire.
+ */
+export async function findZoneCounts(
+  client: CloudWatchClient,
+  { region, metrics }: { readonly region: string; readonly metrics: readonly Metric[] },
+): Promise<readonly Finding[]> {
+  const byZone = metrics.filter(({ Dimensions: dimensions = [] }) =>
+    dimensions.some(({ Name: name }) => name === ZONE),
+  );
+  const [first] = byZone;
+  if (first === undefined) return [];
+  const subject = `zones of balancers ${region}`;
+  const regionWide = { ...first, Dimensions: first.Dimensions?.filter(({ Name: name }) => name !== ZONE) };
+  const groupOf = (metric: Metric) => metric.Dimensions?.find(({ Name: name }) => name === 'TargetGroup')?.Value;
+  const zones = byZone.filter((metric) => groupOf(metric) === groupOf(first));
+  const [all, ...each] = await Promise.all([regionWide, ...zones].map((metric) => averageOf(client, metric)));
+  if (all === undefined || each.includes(undefined) || zones.length < 2 || all < zones.length) {
+    return [{ subject, verdict: 'cannot-tell', detail: 'too few instances have been healthy for long enough' }];
+  }
+  if (each.some((count) => Number(count) < all)) {
+    return [{ subject, verdict: 'ok', detail: 'healthy instances are counted per Availability Zone' }];
+  }
+  const detail = `every Availability Zone reports all ${Math.round(all)} instances, so no alarm fires when one zone has none`;
+  return [
+    {
+      subject,
+      verdict: 'fault',
+      detail,
+      remedy: 'check the instances in each Availability Zone manually with `targets` (see docs/runbook.md)',
+    },
+  ];
+}
+
+/** Returns the metric's recent average, or undefined if there are no data points. */
+async function averageOf(client: CloudWatchClient, metric: Metric): Promise<number | undefined> {
+  const { GetMetricStatisticsCommand } = (await import('@aws-sdk/client-cloudwatch')).default;
+  const now = Date.now();
+  const get = new GetMetricStatisticsCommand({
+    Namespace: metric.Namespace,
+    MetricName: metric.MetricName,
+    Dimensions: metric.Dimensions,
+    StartTime: new Date(now - LOOKBACK_MINUTES * 60_000),
+    EndTime: new Date(now),
+    Period: LOOKBACK_MINUTES * 60,
+    Statistics: ['Average'],
+  });
+  const { Datapoints: [point] = [] } = await client.send(get, bounded());
+  return point?.Average;
+}

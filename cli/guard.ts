@@ -1,0 +1,66 @@
+/** `npm run guard`: the CI gate of a review. Fails on changes that would lose data or that AWS would reject. */
+
+import { Command } from 'commander';
+import { ACCEPTED_FILE } from './guard/accepted.ts';
+import { BaseRefused } from './guard/base.ts';
+import { compareWithCommit } from './guard/compare.ts';
+import { reportLines } from './guard/report.ts';
+import { SynthesisFailed } from './report-errors.ts';
+
+const EXIT_REFUSED = 1;
+const EXIT_NOT_COMPARED = 2;
+
+interface Options {
+  readonly base?: string;
+  readonly accept: readonly string[];
+  readonly json: boolean;
+}
+
+new Command('npm run guard --')
+  .description(
+    "Compares the working tree's templates with the snapshots of a base commit. Exit codes: 0 safe to deploy, 1 data would be lost or the change is rejected, 2 the comparison could not run. `npm run review` gives the full report.",
+  )
+  .option('--base <commit>', 'the commit to compare with (default: the merge base with main)')
+  .option(
+    '--accept <resources...>',
+    `findings to accept because the loss is intended or you deploy in the required order: STACK/LOGICAL-ID or STACK. For CI, use ${ACCEPTED_FILE}`,
+    [],
+  )
+  .option('--json', 'print JSON', false)
+  .showHelpAfterError('(run npm run guard -- --help for usage)')
+  .action((options: Options) => {
+    try {
+      process.exitCode = guard(options);
+    } catch (error) {
+      if (!(error instanceof BaseRefused || error instanceof SynthesisFailed)) throw error;
+      console.error(`guard: ${error.message}`);
+      process.exitCode = EXIT_NOT_COMPARED;
+    }
+  })
+  .parse();
+
+function guard({ base: baseRef, accept, json }: Options): number {
+  const { base, comparison } = compareWithCommit(baseRef, process.cwd());
+  const { changes, refusals, accepted } = comparison;
+  const stateful = changes.losses.filter(({ lost }) => lost !== undefined);
+  const known = new Set([...stateful, ...refusals].map(({ resource }) => resource));
+  const unknown = accept.filter((one) => !known.has(one));
+  if (unknown.length > 0) {
+    console.error(`guard: --accept: got ${unknown.join(', ')}, allowed: a resource or stack that the guard rejects`);
+    return EXIT_NOT_COMPARED;
+  }
+  for (const name of accepted.resources.filter((one) => !known.has(one)))
+    console.error(`guard: warning: ${ACCEPTED_FILE} accepts ${name}, which the guard does not reject`);
+  const isRefused = ({ resource }: { readonly resource: string }) =>
+    ![...accept, ...accepted.resources].includes(resource);
+  const verdict = {
+    base,
+    ...changes,
+    refused: stateful.filter(isRefused),
+    refusedByAws: refusals.filter(isRefused),
+    acceptedRefusals: refusals.filter((refusal) => !isRefused(refusal)),
+    neverDeployed: accepted.neverDeployed,
+  };
+  console.log(json ? JSON.stringify(verdict, null, 1) : reportLines(verdict).join('\n'));
+  return verdict.refused.length + verdict.refusedByAws.length === 0 ? 0 : EXIT_REFUSED;
+}

@@ -1,0 +1,110 @@
+/** Pairs the stacks and resources of the base commit (`before`) with those of the working tree (`after`). */
+
+import { isDeepStrictEqual } from 'node:util';
+import {
+  type AssembledStack,
+  isRetained,
+  keyOf,
+  type Properties,
+  type Resource,
+  resourcesByKey,
+  resourcesOf,
+  type StackResource,
+  type Template,
+} from '../assembly.ts';
+import type { Templates } from './changes.ts';
+import { type StackSettings, stackSettingsOf } from './snapshot.ts';
+
+export interface BeforeAfter {
+  readonly before: readonly AssembledStack[];
+  readonly after: readonly AssembledStack[];
+}
+
+/** A resource together with its previous version. */
+export interface ResourcePair extends StackResource {
+  readonly former: Resource;
+  /** The properties of `former`. */
+  readonly old: Properties;
+  /** The properties of `resource`. */
+  readonly now: Properties;
+}
+
+/** The pseudo-environment under which the shared image-baking stacks are reported. */
+export const RELEASES = 'releases';
+const STACK_NAME = /^([a-z0-9]+)-([a-z]{2}(?:-[a-z]+)+-\d)(?:-(.+))?$/;
+const ACCOUNTS = /\barn:aws[a-z-]*:[a-z0-9-]+:[a-z0-9-]*:(\d{12}):/g;
+const NO_ACCOUNT = '000000000000';
+
+/**
+ * Reconstructs a commit's stacks from its snapshots.
+ * @param templates keyed by stack name.
+ * @param recorded stack settings, keyed by stack name. Older commits have none, so they are derived from the templates.
+ */
+export function stacksBefore(
+  templates: Templates,
+  after: readonly AssembledStack[],
+  recorded: ReadonlyMap<string, StackSettings> = new Map(),
+): readonly AssembledStack[] {
+  const parts = [...templates].map(([name, template]) => {
+    const [, first = name, region = '', layer] = STACK_NAME.exec(name) ?? [];
+    return { name, template, region, layer, environment: layer === undefined ? undefined : first };
+  });
+  return [...Map.groupBy(parts, environmentOf)].flatMap(([environment, own]) => {
+    const ownTemplates = own.map(({ template }) => template);
+    const account =
+      mostFrequentAccount(ownTemplates) ??
+      after.find((stack) => environmentOf(stack) === environment)?.account ??
+      NO_ACCOUNT;
+    // In older commits, the image-baking stacks and environments that retain data had termination protection.
+    const terminationProtection =
+      environment === RELEASES || ownTemplates.some(({ Resources: all }) => Object.values(all).some(isRetained));
+    return own.map((part) => {
+      const current = after.find(({ name }) => name === part.name);
+      const { layer } = part;
+      const tags: StackSettings['tags'] =
+        layer === undefined ? {} : { 'picl-idp:environment': environment, 'picl-idp:layer': layer };
+      const derived = { account, terminationProtection, tags, executionRoleArn: current?.executionRoleArn };
+      const settings = recorded.get(part.name) ?? derived;
+      return { ...part, ...settings, dependencies: current?.dependencies ?? [], bootstrap: current?.bootstrap };
+    });
+  });
+}
+
+function mostFrequentAccount(templates: readonly Template[]): string | undefined {
+  const named = [...JSON.stringify(templates).matchAll(ACCOUNTS)].map(([, account = NO_ACCOUNT]) => account);
+  const [most] = [...Map.groupBy(named, (account) => account).values()].sort((a, b) => b.length - a.length);
+  return most?.[0];
+}
+
+/** Whether both the templates and the stack settings are equal. */
+export function isSameStack(before: AssembledStack | undefined, after: AssembledStack | undefined): boolean {
+  if (before === undefined || after === undefined) return false;
+  return (
+    isDeepStrictEqual(stackSettingsOf(before), stackSettingsOf(after)) &&
+    isDeepStrictEqual(before.template, after.template)
+  );
+}
+
+/**
+ * Lists the resources that exist before and after, optionally filtered by type. A changed type counts as a different
+ * resource.
+ */
+export function pairsOf({ before, after }: BeforeAfter, ...types: readonly string[]): readonly ResourcePair[] {
+  const all = resourcesByKey(before, ...types);
+  return resourcesOf(after, ...types).flatMap((entry) => {
+    const former = all.get(keyOf(entry))?.resource;
+    if (former?.Type !== entry.resource.Type) return [];
+    return [{ ...entry, former, old: former.Properties ?? {}, now: entry.resource.Properties ?? {} }];
+  });
+}
+
+/** Returns a stack's environment, or `releases` for the shared image-baking stacks. */
+export function environmentOf({ environment }: Pick<AssembledStack, 'environment'>): string {
+  return environment ?? RELEASES;
+}
+
+/** Filters both sides to one environment. @param name a result of `environmentOf`. */
+export function filterByEnvironment({ before, after }: BeforeAfter, name: string): BeforeAfter {
+  const own = (stacks: readonly AssembledStack[]) => stacks.filter((stack) => environmentOf(stack) === name);
+  return { before: own(before), after: own(after) };
+}

@@ -1,0 +1,101 @@
+/** Detects property changes that AWS rejects on an existing resource, even though its type supports updates. */
+
+import { isDeepStrictEqual } from 'node:util';
+import { asObject, keyOf, type Properties, type TemplateValue } from '../assembly.ts';
+import { type BeforeAfter, pairsOf, type ResourcePair } from './before-after.ts';
+import type { Refusal } from './refusal.ts';
+import { immutableProperties } from './stateful.ts';
+
+type Reason = Omit<Refusal, 'resource'>;
+
+/** Rules by resource type, based on the CloudFormation and service API documentation. */
+const RULES: Readonly<Record<string, (pair: ResourcePair) => readonly Reason[]>> = {
+  'AWS::EC2::Volume': (pair) => [
+    ...shrinkingVolume(pair),
+    ...immutableChanges(pair, {
+      why: 'EC2 cannot change this property of an existing volume.',
+      way: 'Keep the old value. A different value requires a new, empty volume with a new logical id.',
+    }),
+  ],
+  'AWS::KMS::Key': (pair) =>
+    immutableChanges(pair, {
+      why: 'CloudFormation fails instead of replacing the key, which would make all data encrypted with it unreadable.',
+      way: 'Keep the old value, and add a new key with a new logical id.',
+    }),
+  'AWS::OpenSearchService::Domain': (pair) => [...olderEngine(pair), ...encryptionSwitchedOff(pair)],
+};
+
+export function refusedProperties(stackSets: BeforeAfter): readonly Refusal[] {
+  return pairsOf(stackSets, ...Object.keys(RULES))
+    .filter(({ former, resource }) => !isDeepStrictEqual(former, resource))
+    .flatMap((pair) =>
+      (RULES[pair.resource.Type]?.(pair) ?? []).map((reason) => ({ resource: keyOf(pair), ...reason })),
+    );
+}
+
+function shrinkingVolume({ former, old, now, stack }: ResourcePair): readonly Reason[] {
+  const [from, to] = [old, now].map(({ Size: size }) => Number(size));
+  if (from === undefined || to === undefined || !(to < from)) return [];
+  // Recreating the environment is an option only if the volume is not retained.
+  const isKept = former.DeletionPolicy === 'Retain';
+  return [
+    {
+      what: `shrinks from ${from} to ${to} GiB`,
+      why: 'An EBS volume can only grow.',
+      way: [
+        `Leave its size at ${from} GiB or more.`,
+        ...(isKept || stack.environment === undefined
+          ? []
+          : [`Or delete and redeploy the environment: \`npm run destroy -- ${stack.environment}\`.`]),
+      ],
+    },
+  ];
+}
+
+function immutableChanges(
+  { resource, old, now }: ResourcePair,
+  { why, way }: { readonly why: string; readonly way: string },
+): readonly Reason[] {
+  return immutableProperties(resource.Type)
+    .filter((name) => !isDeepStrictEqual(old[name], now[name]))
+    .map((name) => {
+      const [from, to] = [old, now].map((own) => formatValue(own[name]));
+      return { what: `changes its ${name} from ${from} to ${to}`, why, way: [way] };
+    });
+}
+
+function olderEngine({ resource, old, now }: ResourcePair): readonly Reason[] {
+  const [from, to] = [old, now].map(({ EngineVersion: version }) => String(version ?? ''));
+  if (from === undefined || to === undefined || from === to) return [];
+  const isOlder = from.localeCompare(to, 'en', { numeric: true }) > 0;
+  const isInPlace = resource.UpdatePolicy?.['EnableVersionUpgrade'] === true;
+  if (!isOlder && isInPlace) return [];
+  return [
+    {
+      what: `changes its engine from ${from} to ${to}`,
+      why: isOlder
+        ? 'OpenSearch Service cannot downgrade a domain.'
+        : 'Without EnableVersionUpgrade in its UpdatePolicy, CloudFormation would replace the domain.',
+      way: [isOlder ? `Leave the engine at ${from} or newer.` : 'Set EnableVersionUpgrade.'],
+    },
+  ];
+}
+
+function encryptionSwitchedOff({ resource, old, now }: ResourcePair): readonly Reason[] {
+  return immutableProperties(resource.Type)
+    .filter((name) => isEnabled(old, name) && !isEnabled(now, name))
+    .map((name) => ({
+      what: `disables ${name}`,
+      why: 'OpenSearch Service cannot disable encryption on a domain.',
+      way: ['Keep it enabled.'],
+    }));
+}
+
+function isEnabled(properties: Properties, name: string): boolean {
+  return asObject(properties[name])['Enabled'] === true;
+}
+
+function formatValue(value: TemplateValue | undefined): string {
+  if (value === undefined) return 'none';
+  return typeof value === 'object' ? 'another resource' : String(value);
+}

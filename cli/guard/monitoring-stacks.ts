@@ -1,0 +1,12 @@
+/** Identifies monitoring-only stacks, which can be deleted and redeployed without affecting the service. */
+
+import type { AssembledStack } from '../assembly.ts';
+
+/** Resource types for alarms, notifications and health checks. */
+const MONITORING_TYPES = /^AWS::(CloudWatch|SNS|Budgets)::|^AWS::Route53::HealthCheck$/;
+
+/** Whether a stack has only monitoring resources and no exports. Deleting it loses only its SNS subscriptions. */
+export function isMonitoringOnly({ template }: AssembledStack): boolean {
+  const isUsed = Object.values(template.Outputs ?? {}).some(({ Export: exported }) => exported !== undefined);
+  return !isUsed && Object.values(template.Resources).every(({ Type: type }) => MONITORING_TYPES.test(type));
+}

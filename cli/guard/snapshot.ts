@@ -1,0 +1,109 @@
+/** Creates and parses template snapshots: one file per stack, with release-dependent hashes masked. */
+
+import { readdirSync } from 'node:fs';
+import { basename, dirname, join, relative } from 'node:path';
+import { NOT_BAKED_RULE } from '../../regions/baked-images.ts';
+import type { AssembledStack, Template } from '../assembly.ts';
+import { isSourceName } from '../source-files.ts';
+import { OPERATOR_SETTINGS_FILE, type OperatorSettings } from './operator-settings.ts';
+
+export const SNAPSHOTS = 'test/stacks/snapshots';
+/** Each snapshot directory has this file, which holds the `StackSettings` of its stacks. */
+const STACKS_FILE = 'stacks.json';
+
+/** Stack settings that a deploy applies in addition to the template. */
+export type StackSettings = Pick<AssembledStack, 'account' | 'terminationProtection' | 'tags' | 'executionRoleArn'>;
+
+/** The snapshots of one commit. Older commits have only templates. */
+export interface Snapshots {
+  /** By stack name. */
+  readonly templates: ReadonlyMap<string, Template>;
+  /** By stack name. */
+  readonly stackSettings: ReadonlyMap<string, StackSettings>;
+  readonly operatorSettings: OperatorSettings | undefined;
+}
+
+/** The SHA-256 hashes that identify releases, images and assets. */
+const HASH = /\b[0-9a-f]{64}\b/g;
+/** Image Builder resource names end in a hash prefix. In AMI names, the bake date follows the hash. */
+const NAME_OF_IMAGE_PART = /\b(picl-idp-[a-z]+-(?:service|ring)-(?:[a-z-]+-)?)[0-9a-f]{16}\b/g;
+const NAME_OF_BAKED_IMAGE = /\b(picl-idp-[a-z]+-(?:service|ring)-)[0-9a-f]{12}(?=-\{\{)/g;
+
+/** Masks content hashes only. Account ids, AMI ids and logical ids are preserved. */
+export function maskHashes(text: string): string {
+  return text.replace(HASH, '<hash>').replace(NAME_OF_IMAGE_PART, '$1<hash>').replace(NAME_OF_BAKED_IMAGE, '$1<hash>');
+}
+
+/** Returns snapshot contents by path relative to `SNAPSHOTS`: templates in assembly order, then stack settings. */
+export function snapshotsOf(stacks: readonly AssembledStack[]): ReadonlyMap<string, string> {
+  const settings = [...Map.groupBy(stacks, (stack) => dirname(snapshotPath(stack)))].map(([folder, own]) => {
+    const byName = Object.fromEntries(own.map((stack) => [stack.name, stackSettingsOf(stack)]));
+    return [`${folder}/${STACKS_FILE}`, `${JSON.stringify(byName, null, 1)}\n`] as const;
+  });
+  return new Map([...stacks.map((stack) => [snapshotPath(stack), snapshotText(stack)] as const), ...settings]);
+}
+
+export function stackSettingsOf({
+  account,
+  terminationProtection,
+  tags,
+  executionRoleArn,
+}: StackSettings): StackSettings {
+  return { account, terminationProtection, tags, executionRoleArn };
+}
+
+/** Masks the stack's template like a snapshot, so that a new release alone is not reported as a change. */
+export function asSnapshot(stack: AssembledStack): AssembledStack {
+  return { ...stack, template: JSON.parse(snapshotText(stack)) as Template };
+}
+
+/** @param files contents by path relative to `SNAPSHOTS`. @throws Error if a file is not JSON or not a template. */
+export function parseSnapshots(files: ReadonlyMap<string, string>): Snapshots {
+  const templates = new Map<string, Template>();
+  const stackSettings = new Map<string, StackSettings>();
+  let operatorSettings: OperatorSettings | undefined;
+  for (const [path, text] of files) {
+    if (!path.endsWith('.json')) continue;
+    const value = parseJson(path, text);
+    if (path === OPERATOR_SETTINGS_FILE) operatorSettings = value as OperatorSettings;
+    else if (basename(path) === STACKS_FILE)
+      for (const [name, settings] of Object.entries(value)) stackSettings.set(name, stackSettingsOf(settings));
+    else if ('Resources' in value) templates.set(path.slice(0, -'.json'.length).replace('/', '-'), value as Template);
+    else throw new Error(`${path} is not a template`);
+  }
+  return { templates, stackSettings, operatorSettings };
+}
+
+function parseJson(path: string, text: string): object {
+  try {
+    return Object(JSON.parse(text));
+  } catch (cause) {
+    throw new Error(`${path} is not JSON`, { cause });
+  }
+}
+
+/** `prod/us-east-1-data.json`, and `release/us-east-1.json` for a stack that belongs to no environment. */
+function snapshotPath({ name, environment, layer, region }: AssembledStack): string {
+  if (environment !== undefined) return `${environment}/${region}-${layer}.json`;
+  return `${name.replace(`-${region}`, '')}/${region}.json`;
+}
+
+/** Omits the not-baked rule: it follows from the placeholder image id, and a first bake should change only image ids. */
+function snapshotText({ template: { Rules: rules = {}, ...sections } }: AssembledStack): string {
+  const { [NOT_BAKED_RULE]: _, ...others } = rules;
+  const template = Object.keys(others).length === 0 ? sections : { ...sections, Rules: others };
+  return `${maskHashes(JSON.stringify(template, null, 1))}\n`;
+}
+
+/** Lists a directory's files recursively, sorted. Returns `[]` if it does not exist. */
+export function filesBelow(folder: string): readonly string[] {
+  try {
+    return readdirSync(folder, { recursive: true, withFileTypes: true })
+      .filter((entry) => entry.isFile() && isSourceName(entry.name))
+      .map((entry) => relative(folder, join(entry.parentPath, entry.name)))
+      .sort();
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    throw error;
+  }
+}

@@ -1,0 +1,32 @@
+/** Computes the image content hashes of the working tree without building a release. */
+
+import { imagesOf } from '../../lib/image/machine-image.ts';
+import { RELEASE_ID_CHARACTERS } from '../../lib/image/start-image.ts';
+import { RELEASE_OF_SOURCES } from '../../lib/machine/readable-settings.ts';
+import type { ImageKind } from '../../regions/derived.ts';
+import { hashReleaseInputs } from '../release/inputs.ts';
+import { committedSources } from './commits.ts';
+import type { BakedRelease } from './recorded-file.ts';
+
+/**
+ * @param root the project root, which must be the working directory.
+ * @param sharedWith other accounts that may launch the images.
+ * @returns a 64-digit hex content hash per image kind.
+ */
+export function currentContentHashes(
+  root: string,
+  sharedWith: readonly string[] = [],
+): Readonly<Record<ImageKind, string>> {
+  // The content hash depends only on the release hash. Only a deploy reads the release directory.
+  const { service, ring } = imagesOf({ folder: '', contentHash: hashReleaseInputs(root) }, sharedWith);
+  return { service: service.contentHash, ring: ring.contentHash };
+}
+
+/** Describes the release that the working tree would bake. @param root the project root. */
+export function currentRelease(root: string): BakedRelease {
+  const commit = committedSources(root);
+  return {
+    id: hashReleaseInputs(root).slice(0, RELEASE_ID_CHARACTERS),
+    reads: { ...(commit === undefined ? {} : { commit }), ...RELEASE_OF_SOURCES },
+  };
+}

@@ -1,0 +1,239 @@
+/**
+ * Rotates the Cassandra and log-shipping CAs in three steps: `prepare` adds trust in the next CA, `promote` issues
+ * certificates from it, and `retire` removes trust in the previous CA. Progress is derived from the secrets, so any
+ * operator can resume an interrupted step.
+ */
+
+import { X509Certificate } from 'node:crypto';
+import type * as z from 'zod';
+import { ClusterRefused } from '../../app/cassandra/admin/gate.ts';
+import { ringLoginSchema } from '../../app/cassandra/admin/logins.ts';
+import { nodeSecretSchema } from '../../app/cassandra/node/configuration/node-secret.ts';
+import type { UsedCertificates } from '../../app/cassandra/node/health/certificates.ts';
+import { createCa } from '../../app/cli/keys/certificates.ts';
+import { createLogCa } from '../../app/cli/keys/log-certificates.ts';
+import { logCertificateSchema } from '../../app/platform/log-certificate.ts';
+import { type CaSecret, caSecretSchema, isCaSecret, trustedPem } from './ca-secret.ts';
+import { hasCertificates } from './certificates.ts';
+import type { DeclaredSecret } from './declared-secrets.ts';
+import { generateSecretValue } from './fill.ts';
+import type { SecretStore } from './secret-store.ts';
+
+export interface CaRotationDeps {
+  readonly secrets: readonly DeclaredSecret[];
+  readonly store: SecretStore;
+  /** Used in the CAs' common names. */
+  readonly environment: string;
+  readonly now: () => number;
+  /**
+   * Returns the certificates that a Cassandra node has loaded, or undefined if it is not in the cluster.
+   * @throws Error if the node does not respond.
+   */
+  readonly usedBy: (ringNode: string) => Promise<UsedCertificates | undefined>;
+  /**
+   * Returns an error message if a password rotation is unfinished. Cassandra may then use a password that exists only
+   * in a secret's previous version, which another write would displace.
+   */
+  readonly pendingPasswords: () => Promise<string | undefined>;
+  /** Lists a role's instances launched before the given time. Instances read the role's secret at startup. */
+  readonly startedBefore: (role: string, moment: number) => Promise<readonly string[]>;
+  /** Called for each secret that was written. */
+  readonly onWritten: (secret: DeclaredSecret, what: string) => void;
+}
+
+/** Log routers reload their certificate within hours, and log agents within a day. */
+const LOG_CERTIFICATE_RELOAD_MS = 25 * 3_600_000;
+const HOUR_MS = 3_600_000;
+
+/** Reads all CA secrets: Cassandra's `nodes` and `clients`, and `log-authority`. */
+export async function readAuthorities({
+  secrets,
+  store,
+}: Pick<CaRotationDeps, 'secrets' | 'store'>): Promise<ReadonlyMap<DeclaredSecret, CaSecret>> {
+  const authorities = new Map<DeclaredSecret, CaSecret>();
+  for (const secret of secrets.filter(isCaSecret)) authorities.set(secret, await store.read(secret, caSecretSchema));
+  return authorities;
+}
+
+/** Creates the next CAs and adds them to every trust bundle. */
+export async function prepareAuthorities(deps: CaRotationDeps): Promise<void> {
+  const { store, environment, now, onWritten } = deps;
+  const authorities = await readAuthorities(deps);
+  ensure(
+    [...authorities.values()].every(({ previousPem }) => previousPem === undefined),
+    'the previous CAs are still trusted: run `keys authorities retire` first',
+  );
+  await requireNoPendingPasswords(deps);
+  for (const [secret, authority] of authorities) {
+    if (authority.next !== undefined) continue;
+    const next =
+      secret.kind === 'log-authority'
+        ? await createLogCa(environment, now())
+        : await createCa(`picl-idp ${environment} ring ${secret.shortName}`, now());
+    await store.replace(secret, { ...authority, next });
+    onWritten(secret, 'created the next CA');
+  }
+  await updateTrustBundles(deps);
+}
+
+/** Makes the next CAs current and reissues all certificates from them. */
+export async function promoteAuthorities(deps: CaRotationDeps): Promise<void> {
+  const { secrets, store, environment, now, onWritten } = deps;
+  const authorities = await readAuthorities(deps);
+  ensure(
+    [...authorities.values()].every(({ next, previousPem }) => (next ?? previousPem) !== undefined),
+    'there is no next CA: run `keys authorities prepare` first',
+  );
+  if ([...authorities.values()].some(({ next }) => next !== undefined)) await requireNextCaTrusted(deps);
+  for (const [secret, authority] of authorities) {
+    if (authority.next === undefined) continue;
+    await store.replace(secret, { ...authority.next, previousPem: authority.certificatePem });
+    onWritten(secret, 'promoted the next CA');
+  }
+  for (const secret of secrets.filter(hasCertificates)) {
+    if (await isIssuedByCurrentCa(secret, deps)) continue;
+    await store.replace(secret, await generateSecretValue(secret, { store, environment, now, secrets }));
+    onWritten(secret, 'issued certificates from the new CA');
+  }
+}
+
+/** Removes the previous CAs from every secret. */
+export async function retireAuthorities(deps: CaRotationDeps): Promise<void> {
+  const { store, onWritten } = deps;
+  const authorities = await readAuthorities(deps);
+  ensure(
+    [...authorities.values()].every(({ next }) => next === undefined),
+    'the next CA has not been promoted: run `keys authorities promote` first',
+  );
+  await requireNoPendingPasswords(deps);
+  if ([...authorities.values()].some(({ previousPem }) => previousPem !== undefined))
+    await requireCertificatesReplaced(deps);
+  for (const [secret, { previousPem, ...authority }] of authorities) {
+    if (previousPem === undefined) continue;
+    await store.replace(secret, authority);
+    onWritten(secret, 'removed the previous CA');
+  }
+  await updateTrustBundles(deps);
+}
+
+/** Throws while any instance may still present a certificate from the previous CA. */
+async function requireCertificatesReplaced(deps: CaRotationDeps): Promise<void> {
+  for (const secret of deps.secrets.filter(hasCertificates)) {
+    const isNew = await isIssuedByCurrentCa(secret, deps);
+    ensure(
+      isNew,
+      `${secret.name} still has a certificate from the previous CA: run \`keys authorities promote\` again`,
+    );
+  }
+  await requireNodesReloaded(deps);
+  await requireLogAgentsReloaded(deps);
+}
+
+/** Updates the trust bundle in each secret and preserves its other fields. */
+async function updateTrustBundles(deps: CaRotationDeps): Promise<void> {
+  const trusted = await readTrustBundles(deps);
+  for (const secret of deps.secrets) {
+    const change = await trustChange(secret, { store: deps.store, trusted });
+    if (change === undefined) continue;
+    await deps.store.replace(secret, change);
+    deps.onWritten(secret, 'updated the trusted CAs');
+  }
+}
+
+type TrustBundles = Readonly<Record<'nodes' | 'clients' | 'log-authority', string>>;
+
+async function readTrustBundles(deps: Pick<CaRotationDeps, 'secrets' | 'store'>): Promise<TrustBundles> {
+  const entries = [...(await readAuthorities(deps))].map(([{ shortName }, one]) => [shortName, trustedPem(one)]);
+  return Object.fromEntries(entries) as TrustBundles;
+}
+
+/** @returns the secret's value with an updated trust bundle, or undefined if no change is needed. */
+async function trustChange(
+  secret: DeclaredSecret,
+  { store, trusted }: { readonly store: SecretStore; readonly trusted: TrustBundles },
+): Promise<object | undefined> {
+  const changed = async <Schema extends z.ZodType<object>>(schema: Schema, fields: Partial<z.infer<Schema>>) => {
+    const value = await store.read(secret, schema);
+    const isSame = Object.entries(fields).every(([name, text]) => (value as Record<string, unknown>)[name] === text);
+    return isSame ? undefined : { ...value, ...fields };
+  };
+  switch (secret.kind) {
+    case 'ring-role':
+      return changed(ringLoginSchema, { authorityPem: trusted.clients });
+    case 'ring-node':
+      return changed(nodeSecretSchema, { nodesAuthorityPem: trusted.nodes, clientsAuthorityPem: trusted.clients });
+    case 'log-certificate':
+      return changed(logCertificateSchema, { authority: trusted['log-authority'] });
+    default:
+      return undefined;
+  }
+}
+
+/** Whether the current CAs issued the secret's certificates. */
+async function isIssuedByCurrentCa(secret: DeclaredSecret, deps: CaRotationDeps): Promise<boolean> {
+  const authorities = new Map([...(await readAuthorities(deps))].map(([{ shortName }, one]) => [shortName, one]));
+  const isSigned = (certificatePem: string, by: string) =>
+    new X509Certificate(certificatePem).verify(
+      new X509Certificate(authorities.get(by)?.certificatePem ?? '').publicKey,
+    );
+  if (secret.kind === 'log-certificate')
+    return isSigned((await deps.store.read(secret, logCertificateSchema)).certificate, 'log-authority');
+  const { internode, clients } = await deps.store.read(secret, nodeSecretSchema);
+  return isSigned(internode.certificatePem, 'nodes') && isSigned(clients.certificatePem, 'clients');
+}
+
+/** Throws until every TLS peer trusts the next CA. */
+async function requireNextCaTrusted(deps: CaRotationDeps): Promise<void> {
+  const { secrets, store, startedBefore } = deps;
+  const trusted = await readTrustBundles(deps);
+  for (const secret of secrets) {
+    const change = await trustChange(secret, { store, trusted });
+    ensure(change === undefined, `${secret.name} does not trust the next CA: run \`keys authorities prepare\` again`);
+  }
+  await requireNodesReloaded(deps);
+  for (const secret of secrets.filter(({ kind }) => kind === 'ring-role')) {
+    const instances = await startedBefore(secret.shortName, await store.changedAt(secret));
+    ensure(
+      instances.length === 0,
+      `${instances.join(', ')} (${secret.shortName}) started before the next CA was added to ${secret.name}: run an instance refresh first`,
+    );
+  }
+  await requireLogAgentsReloaded(deps);
+}
+
+/** Throws until every Cassandra node has loaded its newest secret. Nodes reload one at a time. */
+async function requireNodesReloaded({ secrets, store, usedBy }: CaRotationDeps): Promise<void> {
+  const late: string[] = [];
+  for (const secret of secrets.filter(({ kind }) => kind === 'ring-node')) {
+    const { internode, clients, nodesAuthorityPem } = await store.read(secret, nodeSecretSchema);
+    const used = await usedBy(secret.shortName);
+    if (used === undefined) continue;
+    const isUsed =
+      used.internode.own.fingerprint === new X509Certificate(internode.certificatePem).fingerprint256 &&
+      used.clients.own.fingerprint === new X509Certificate(clients.certificatePem).fingerprint256 &&
+      used.internode.authorities.length === nodesAuthorityPem.split('-----BEGIN').length - 1;
+    if (!isUsed) late.push(secret.shortName);
+  }
+  ensure(
+    late.length === 0,
+    `the newest secret is not yet loaded on ${late.join(', ')}: this takes up to 30 minutes, so try again later`,
+  );
+}
+
+async function requireNoPendingPasswords({ pendingPasswords }: CaRotationDeps): Promise<void> {
+  const pending = await pendingPasswords();
+  if (pending !== undefined) throw new ClusterRefused(pending);
+}
+
+/** Log agents cannot be queried, so this throws until their reload interval has passed. */
+async function requireLogAgentsReloaded({ secrets, store, now }: CaRotationDeps): Promise<void> {
+  for (const secret of secrets.filter(({ kind }) => kind === 'log-certificate')) {
+    const waitMs = (await store.changedAt(secret)) + LOG_CERTIFICATE_RELOAD_MS - now();
+    const hours = Math.ceil(waitMs / HOUR_MS);
+    ensure(waitMs <= 0, `instances take up to a day to reload ${secret.name}: try again in ${hours} h`);
+  }
+}
+
+function ensure(condition: boolean, reason: string): void {
+  if (!condition) throw new ClusterRefused(reason);
+}

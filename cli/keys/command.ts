@@ -1,0 +1,91 @@
+/**
+ * Extends `picl-idp keys` with the subcommands that need a checkout's environments: `init`, `renew` and `authorities`.
+ */
+
+import { Command, Option } from 'commander';
+import { keysCommand } from '../../app/cli/keys/command.ts';
+import { type Endpoint, jsonOption } from '../../app/cli/options.ts';
+import { contactOption, ignoredAssemblyOption, ringOption } from '../options.ts';
+import { authoritiesCommand } from './authorities-command.ts';
+import type { InitOptions } from './init.ts';
+import type { PasswordsOptions } from './passwords.ts';
+import type { RenewOptions } from './renew.ts';
+
+/** On AWS, key sets are stored in Secrets Manager, so each rotation step downloads, edits and uploads one. */
+const AWS_ROTATION_HELP = `
+An environment has two key sets: idp-key-set signs certificates, token-key-set signs access tokens. Each step of a rotation on AWS:
+  (umask 077; aws secretsmanager get-secret-value --secret-id picl-idp/ENV/token-key-set \\
+    --query SecretString --output text > keys.json)
+  npx picl-idp keys prepare --file keys.json
+  aws secretsmanager put-secret-value --secret-id picl-idp/ENV/token-key-set --secret-string file://keys.json
+  shred -u keys.json
+Then run an instance refresh for the keysigners in each region.`;
+
+export function environmentKeysCommand(): Command {
+  return keysCommand(initCommand(), renewCommand(), authoritiesCommand())
+    .description("Initializes an environment's secrets, and rotates the signing keys in a key set file.")
+    .addHelpText('after', AWS_ROTATION_HELP);
+}
+
+interface RenewCommandOptions extends RenewOptions, PasswordsOptions {
+  readonly passwords: boolean;
+  readonly ring?: string;
+  readonly contact?: Endpoint;
+}
+
+function renewCommand(): Command {
+  return new Command('renew')
+    .description('Issues new two-year certificates for Cassandra and log shipping if any expires within 180 days.')
+    .argument('[environment]', 'for example prod')
+    .addOption(ringOption())
+    .option('--all', 'renew regardless of expiry, except certificates issued in the last hour', false)
+    .addOption(
+      new Option('--passwords', 'rotate the Cassandra role passwords instead of certificates').conflicts('all'),
+    )
+    .addOption(contactOption())
+    .option('--dry-run', 'only print what would be renewed', false)
+    .addOption(jsonOption())
+    .addHelpText(
+      'after',
+      `
+Safe to run again after an interruption.
+Certificates: the CAs do not change, and old certificates stay valid until they expire. Instances load the new ones without
+a restart: Cassandra nodes within 30 minutes, others within a day.
+Passwords: \`picl-idp cluster init\` applies them to Cassandra. Until then, clients fall back to the previous password.`,
+    )
+    .action(async (environment: string | undefined, { passwords, ring, contact, ...options }: RenewCommandOptions) => {
+      const { openKeysTarget } = await import('./target.ts');
+      const keys = await openKeysTarget({ environment, ring });
+      if (passwords) {
+        const [{ renewAndPrint }, { openTarget }] = await Promise.all([
+          import('./passwords.ts'),
+          import('../cassandra/cluster/target.ts'),
+        ]);
+        const target = await openTarget({ environment, ring, contact });
+        process.exitCode = await renewAndPrint({ keys, ring: target }, options, console);
+      } else {
+        const { renewCertificates } = await import('./renew.ts');
+        process.exitCode = await renewCertificates(keys, options, console);
+      }
+    });
+}
+
+function initCommand(): Command {
+  return new Command('init')
+    .description("Generates the initial value of each of an environment's secrets. Never overwrites a value.")
+    .argument('<environment>', 'for example prod')
+    .option('--dry-run', 'only print what would be created', false)
+    .addOption(ignoredAssemblyOption())
+    .addOption(jsonOption())
+    .addHelpText(
+      'after',
+      '\nSafe to run again after an interruption. Exits with code 0 once every secret has its value in every region.',
+    )
+    .action(async (environment: string, options: InitOptions) => {
+      const [{ initKeys }, { loadEnvironment }] = await Promise.all([
+        import('./init.ts'),
+        import('../../regions/environments.ts'),
+      ]);
+      process.exitCode = await initKeys(loadEnvironment(environment), options, console);
+    });
+}

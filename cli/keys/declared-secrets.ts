@@ -1,0 +1,45 @@
+/** Lists the Secrets Manager secrets that an environment's templates create without a value. */
+
+import type { CertificateIdentity } from '../../app/cli/keys/certificates.ts';
+import { internalName, logAgentHost, ringNodeHost, type SecretName, secretName, stackName } from '../../lib/names.ts';
+import { type SecretKind, secretDeclarations } from '../../lib/secrets/declarations.ts';
+import { primaryRegion } from '../../regions/derived.ts';
+import type { Environment, RingNode } from '../../regions/schema.ts';
+
+export interface DeclaredSecret {
+  /** The full secret name, for example `picl-idp/prod/idp-key-set`. */
+  readonly name: string;
+  /** The last segment of the name. */
+  readonly shortName: string;
+  readonly kind: SecretKind;
+  readonly stackName: string;
+  readonly region: string;
+  readonly replicaRegions: readonly string[];
+  /** The subject of the secret's certificates, if it has any. */
+  readonly identity: CertificateIdentity | undefined;
+}
+
+/** A single-instance environment declares no secrets. */
+export function declaredSecrets(environment: Environment): readonly DeclaredSecret[] {
+  const primary = primaryRegion(environment);
+  return secretDeclarations(environment).map(({ name, kind, ringNode, replicaRegions }) => ({
+    name: secretName(environment, name),
+    shortName: name.slice(name.lastIndexOf('/') + 1),
+    kind,
+    stackName: stackName(environment, primary, 'secrets'),
+    region: primary.name,
+    replicaRegions,
+    identity: ringNode === undefined ? logIdentityOf(environment, name) : identityOf(environment, ringNode),
+  }));
+}
+
+/** Log certificates carry only a DNS name: the load balancer's name for routers, and one shared name for all agents. */
+function logIdentityOf(environment: Environment, name: SecretName): CertificateIdentity | undefined {
+  if (name === 'log-router') return { domainNames: [internalName(environment, 'logs')] };
+  return name === 'log-agent' ? { domainNames: [logAgentHost(environment)] } : undefined;
+}
+
+/** Includes the load balancer's DNS name, because operators connect through it. */
+function identityOf(environment: Environment, node: RingNode): CertificateIdentity {
+  return { address: node.address, domainNames: [ringNodeHost(environment, node), internalName(environment, 'ring')] };
+}

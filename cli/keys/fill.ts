@@ -1,0 +1,218 @@
+/** Generates the initial values of declared secrets and waits for their replication. Never overwrites a value. */
+
+import { randomBytes } from 'node:crypto';
+import { createCa, createNodeCertificate } from '../../app/cli/keys/certificates.ts';
+import { createLogCa, createLogCertificate } from '../../app/cli/keys/log-certificates.ts';
+import { createSigningSecret } from '../../app/domain/assignments/signing-secret.ts';
+import { createAssertionKey, generateDsaPrivateKeyHex, privateKeySchema } from '../../app/loadtest/assertion-maker.ts';
+import { createPairSecrets } from '../../app/platform/secrets.ts';
+import { createKeyring } from '../../app/services/dbwriter/keyring.ts';
+import { createKeySet } from '../../app/services/keysigner/key-set.ts';
+import type { SecretKind } from '../../lib/secrets/declarations.ts';
+import { type CaSecret, caSecretSchema, trustedPem } from './ca-secret.ts';
+import type { DeclaredSecret } from './declared-secrets.ts';
+import type { ReplicaState, SecretState, SecretStore } from './secret-store.ts';
+
+type FilledState = 'made' | 'kept' | 'would-make';
+
+export interface FilledSecret {
+  readonly secret: DeclaredSecret;
+  readonly state: FilledState;
+}
+
+interface FillOptions {
+  readonly store: SecretStore;
+  readonly environment: string;
+  readonly now: () => number;
+  readonly dryRun: boolean;
+  /** Called for each secret as soon as it has a value. */
+  readonly onFilled: (filled: FilledSecret) => void;
+}
+
+/** Some declared secrets do not exist in the account. The message names the stacks to deploy. */
+class SecretsMissing extends Error {
+  override readonly name = 'SecretsMissing';
+}
+
+/** Creation order. CAs come first because they sign the certificates. */
+const ORDER: readonly SecretKind[] = [
+  'ring-authority',
+  'log-authority',
+  'key-set',
+  'sealing-keyring',
+  'pair',
+  'token-signing',
+  'loadtest-key',
+  'loadtest-public-key',
+  'log-certificate',
+  'ring-node',
+  'ring-role',
+];
+const PASSWORD_BYTES = 32;
+
+type CaName = 'nodes' | 'clients';
+
+/**
+ * Generates a value for each empty secret. Safe to interrupt and rerun; concurrent runs store each value once.
+ * @throws SecretsMissing before any write if a secret does not exist.
+ */
+export async function fillSecrets(
+  secrets: readonly DeclaredSecret[],
+  options: FillOptions,
+): Promise<readonly FilledSecret[]> {
+  const secretStates = await readSecretStates(secrets, options.store);
+  const ordered = [...secretStates].sort(([left], [right]) => ORDER.indexOf(left.kind) - ORDER.indexOf(right.kind));
+  const filled: FilledSecret[] = [];
+  for (const [secret, secretState] of ordered) {
+    const state = await fill(secret, secretState, { ...options, secrets });
+    filled.push({ secret, state });
+    options.onFilled({ secret, state });
+  }
+  return filled;
+}
+
+async function readSecretStates(
+  secrets: readonly DeclaredSecret[],
+  store: SecretStore,
+): Promise<ReadonlyMap<DeclaredSecret, SecretState>> {
+  const secretStates = new Map<DeclaredSecret, SecretState>();
+  const missing: DeclaredSecret[] = [];
+  for (const secret of secrets) {
+    const secretState = await store.stateOf(secret);
+    if (secretState === undefined) missing.push(secret);
+    else secretStates.set(secret, secretState);
+  }
+  if (missing.length === 0) return secretStates;
+  const stackNames = [...new Set(missing.map(({ stackName }) => stackName))];
+  const names = missing.map(({ name, region }) => `${name} in ${region}`);
+  throw new SecretsMissing(
+    `secrets not found: ${names.join(', ')}; deploy them first: npx cdk deploy ${stackNames.join(' ')}`,
+  );
+}
+
+async function fill(
+  secret: DeclaredSecret,
+  { arn, currentVersion }: SecretState,
+  options: FillOptions & { readonly secrets: readonly DeclaredSecret[] },
+): Promise<FilledState> {
+  if (currentVersion !== undefined) return 'kept';
+  if (options.dryRun) return 'would-make';
+  const value = await generateSecretValue(secret, options);
+  // Check again, because an operator may have stored a value in the meantime.
+  if ((await options.store.stateOf(secret))?.currentVersion !== undefined) return 'kept';
+  const put = await options.store.putFirst(secret, arn, value);
+  if (put === 'made') return 'made';
+  const secretState = await options.store.stateOf(secret);
+  if (secretState?.currentVersion !== undefined) return 'kept';
+  throw new Error(`secret ${secret.name} was initialized earlier but has no current version: restore one manually`);
+}
+
+/** Generates a new value for a secret. @throws Error if a secret that it depends on is empty. */
+export async function generateSecretValue(
+  { kind, shortName, identity }: DeclaredSecret,
+  {
+    store,
+    environment,
+    now,
+    secrets,
+  }: Pick<FillOptions, 'store' | 'environment' | 'now'> & { readonly secrets: readonly DeclaredSecret[] },
+): Promise<unknown> {
+  const authority = (name: CaName) => readCa(name, { store, secrets });
+  const declared = (wanted: SecretKind): DeclaredSecret => {
+    const found = secrets.find((secret) => secret.kind === wanted);
+    if (found === undefined) throw new Error(`${wanted}: the environment declares no such secret`);
+    return found;
+  };
+  switch (kind) {
+    case 'key-set':
+      return createKeySet(now());
+    case 'sealing-keyring':
+      return createKeyring();
+    case 'pair':
+      return createPairSecrets(shortName);
+    case 'token-signing':
+      return createSigningSecret();
+    case 'loadtest-key':
+      return { x: generateDsaPrivateKeyHex() };
+    case 'loadtest-public-key':
+      return createAssertionKey((await store.read(declared('loadtest-key'), privateKeySchema)).x).publicKey;
+    case 'log-authority':
+      return createLogCa(environment, now());
+    case 'log-certificate': {
+      const [domainName] = identity?.domainNames ?? [];
+      if (domainName === undefined) throw new TypeError(`${shortName} has no identity`);
+      const logs = await store.read(declared('log-authority'), caSecretSchema);
+      return { ...(await createLogCertificate(logs, domainName, now())), authority: trustedPem(logs) };
+    }
+    case 'ring-authority':
+      return createCa(`picl-idp ${environment} ring ${shortName}`, now());
+    case 'ring-role': {
+      return {
+        username: shortName,
+        password: randomBytes(PASSWORD_BYTES).toString('hex'),
+        authorityPem: trustedPem(await authority('clients')),
+      };
+    }
+    case 'ring-node': {
+      if (identity === undefined) throw new TypeError(`Cassandra node ${shortName} has no identity`);
+      const [nodes, clients] = await Promise.all([authority('nodes'), authority('clients')]);
+      return {
+        internode: await createNodeCertificate(nodes, identity, now()),
+        clients: await createNodeCertificate(clients, identity, now()),
+        nodesAuthorityPem: trustedPem(nodes),
+        clientsAuthorityPem: trustedPem(clients),
+      };
+    }
+  }
+}
+
+/** Reads the CA back from the store, because a concurrent run may have stored its own CA first. */
+function readCa(
+  name: CaName,
+  { store, secrets }: { store: SecretStore; secrets: readonly DeclaredSecret[] },
+): Promise<CaSecret> {
+  const secret = secrets.find(({ kind, shortName }) => kind === 'ring-authority' && shortName === name);
+  if (secret === undefined) throw new Error(`ring-authority/${name}: the environment declares no such secret`);
+  return store.read(secret, caSecretSchema);
+}
+
+interface WaitOptions {
+  readonly store: SecretStore;
+  readonly sleep: (milliseconds: number) => Promise<void>;
+  readonly now: () => number;
+  /** The overall timeout. */
+  readonly waitMsMax: number;
+  readonly onProgress: (progress: { readonly inSync: number; readonly of: number }) => void;
+}
+
+export interface ReplicatedSecret {
+  readonly secret: DeclaredSecret;
+  readonly replicas: readonly ReplicaState[];
+}
+
+const POLL_MS = 2000;
+
+/** Waits until every replica is in sync or the timeout passes. Retries a failed replication once. */
+export async function waitForReplicas(
+  secrets: readonly DeclaredSecret[],
+  { store, sleep, now, waitMsMax, onProgress }: WaitOptions,
+): Promise<readonly ReplicatedSecret[]> {
+  const deadline = now() + waitMsMax;
+  const retried = new Set<string>();
+  for (;;) {
+    const replicated: ReplicatedSecret[] = [];
+    for (const secret of secrets) replicated.push({ secret, replicas: await store.replicasOf(secret) });
+    const all = replicated.flatMap(({ secret, replicas }) => replicas.map((replica) => ({ secret, replica })));
+    const failed = all.filter(({ replica }) => replica.state === 'failed');
+    const toRetry = failed.filter(({ secret, replica }) => !retried.has(`${secret.name} ${replica.region}`));
+    const inSync = all.filter(({ replica }) => replica.state === 'in-sync').length;
+    onProgress({ inSync, of: all.length });
+    const settled = inSync + failed.length - toRetry.length === all.length;
+    if (settled || now() >= deadline) return replicated;
+    for (const { secret, replica } of toRetry) {
+      retried.add(`${secret.name} ${replica.region}`);
+      await store.replicateAgain(secret, replica.region);
+    }
+    await sleep(POLL_MS);
+  }
+}

@@ -1,0 +1,60 @@
+/** Runs `picl-idp keys init` and prints its progress. */
+
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
+import { primaryRegion } from '../../regions/derived.ts';
+import type { Environment } from '../../regions/schema.ts';
+import { requireAccount } from '../account.ts';
+import { declaredSecrets } from './declared-secrets.ts';
+import { type FilledSecret, fillSecrets, type ReplicatedSecret } from './fill.ts';
+import { areInSync, waitAndPrint } from './replicas.ts';
+import { openSecretStore } from './secret-store.ts';
+
+const STATE_TEXTS: Readonly<Record<FilledSecret['state'], string>> = {
+  made: 'created',
+  kept: 'unchanged, already has a value',
+  'would-make': 'would be created',
+};
+
+export interface InitOptions {
+  readonly json: boolean;
+  readonly dryRun: boolean;
+}
+
+/** @returns the exit code: 0 when every secret has its value in every region. */
+export async function initKeys(
+  environment: Environment,
+  { dryRun, json }: InitOptions,
+  output: Output,
+): Promise<number> {
+  const { name, account } = environment;
+  const secrets = declaredSecrets(environment);
+  if (secrets.length === 0) {
+    if (json) output.log(JSON.stringify({ environment: name, dryRun, secrets: [] }));
+    else output.log(`${name} declares no secrets: its single instance generates them`);
+    return EXIT_OK;
+  }
+  await requireAccount({ account, region: primaryRegion(environment).name });
+  const store = await openSecretStore();
+  try {
+    const onFilled = ({ secret, state }: FilledSecret) => {
+      if (!json) output.log(`${secret.name}: ${STATE_TEXTS[state]}`);
+    };
+    const filled = await fillSecrets(secrets, { store, environment: name, now: Date.now, dryRun, onFilled });
+    const replicated = dryRun ? [] : await waitAndPrint(secrets, { store, json, output });
+    if (json) output.log(JSON.stringify({ environment: name, dryRun, secrets: toJson(filled, replicated) }));
+    return areInSync(replicated) ? EXIT_OK : EXIT_FAILURE;
+  } finally {
+    store.close();
+  }
+}
+
+function toJson(filled: readonly FilledSecret[], replicated: readonly ReplicatedSecret[]) {
+  const replicasOf = new Map(replicated.map(({ secret, replicas }) => [secret.name, replicas]));
+  return filled.map(({ secret: { name, kind, region }, state }) => ({
+    name,
+    kind,
+    region,
+    state,
+    replicas: replicasOf.get(name) ?? [],
+  }));
+}

@@ -1,0 +1,142 @@
+/** Rotates Cassandra role passwords in their secrets. `cluster init` then applies them to the cluster. */
+
+import { randomBytes } from 'node:crypto';
+import { LoginRefused } from '../../app/cassandra/admin/connect-error.ts';
+import { type OpenCqlSession, openCqlSession } from '../../app/cassandra/admin/cql-session.ts';
+import { ClusterRefused } from '../../app/cassandra/admin/gate.ts';
+import {
+  newestOf,
+  RING_ROLES,
+  type RingLogin,
+  type RingRole,
+  ringLoginSchema,
+} from '../../app/cassandra/admin/logins.ts';
+import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
+import { type ClusterTarget, initCommand } from '../cassandra/cluster/target.ts';
+import type { DeclaredSecret } from './declared-secrets.ts';
+import { areInSync, waitAndPrint } from './replicas.ts';
+import type { SecretStore } from './secret-store.ts';
+import type { KeysTarget } from './target.ts';
+
+const PASSWORD_BYTES = 32;
+
+export interface PasswordsOptions {
+  readonly json: boolean;
+  /** @default false */
+  readonly dryRun?: boolean;
+}
+
+const STATE_TEXTS: Readonly<Record<PasswordState, string>> = {
+  renewed: 'has a new password',
+  'would-renew': 'would get a new password',
+  waits: 'unchanged, its newest password is not yet applied to Cassandra',
+};
+
+/** `picl-idp keys renew --passwords`. @returns the exit code: 0 when the new passwords are in every region. */
+export async function renewAndPrint(
+  { keys, ring }: { readonly keys: KeysTarget; readonly ring: ClusterTarget },
+  { json, dryRun = false }: PasswordsOptions,
+  output: Output,
+): Promise<number> {
+  const store = await keys.openStore();
+  try {
+    const onRenewed = ({ secret, state }: RenewedPassword) => {
+      if (!json) output.log(`${secret.name}: ${STATE_TEXTS[state]}`);
+    };
+    const found = await renewPasswords(keys.secrets, { store, target: ring, open: openCqlSession, dryRun, onRenewed });
+    const renewed = found.filter(({ state }) => state === 'renewed').map(({ secret }) => secret);
+    const replicated = renewed.length === 0 ? [] : await waitAndPrint(renewed, { store, json, output });
+    const rows = found.map(({ secret, state }) => ({ name: secret.name, state }));
+    if (json) output.log(JSON.stringify({ environment: keys.environment, dryRun, secrets: rows }));
+    else if (!dryRun) output.log(`Cassandra keeps the previous passwords until you run: ${initCommand(ring)}`);
+    return areInSync(replicated) ? EXIT_OK : EXIT_FAILURE;
+  } finally {
+    store.close();
+  }
+}
+
+type PasswordState =
+  | 'renewed'
+  | 'would-renew'
+  /** The secret holds a new password that is not yet applied to Cassandra. */
+  | 'waits';
+
+export interface RenewedPassword {
+  readonly secret: DeclaredSecret;
+  readonly state: PasswordState;
+}
+
+interface PasswordRotationDeps {
+  readonly store: SecretStore;
+  readonly target: Pick<ClusterTarget, 'contact' | 'login' | 'named'>;
+  readonly open: OpenCqlSession;
+  readonly dryRun: boolean;
+  /** Called with each secret's outcome as soon as it is known. */
+  readonly onRenewed: (renewed: RenewedPassword) => void;
+}
+
+/**
+ * Stores a new password in each role's secret. Cassandra keeps the previous password until `cluster init` runs. A
+ * secret exposes only two versions, so a role is skipped while its newest password is not yet applied.
+ * @throws ClusterRefused before any write if Cassandra rejects both passwords of a role.
+ * @throws StoreUnavailable
+ */
+export async function renewPasswords(
+  secrets: readonly DeclaredSecret[],
+  { store, dryRun, onRenewed, ...deps }: PasswordRotationDeps,
+): Promise<readonly RenewedPassword[]> {
+  const found: { secret: DeclaredSecret; version: string; isKnown: boolean }[] = [];
+  for (const secret of secrets.filter(({ kind }) => kind === 'ring-role')) {
+    const version = (await store.stateOf(secret))?.currentVersion;
+    if (version === undefined) throw new ClusterRefused(`secret ${secret.name} has no value: run picl-idp keys init`);
+    found.push({ secret, version, isKnown: await acceptsNewestPassword(secret.shortName as RingRole, deps) });
+  }
+  const renewed: RenewedPassword[] = [];
+  for (const { secret, version, isKnown } of found) {
+    let state: PasswordState = isKnown ? 'would-renew' : 'waits';
+    if (isKnown && !dryRun) {
+      const value = {
+        ...(await store.read(secret, ringLoginSchema)),
+        password: randomBytes(PASSWORD_BYTES).toString('hex'),
+      };
+      state = (await store.replaceVersion(secret, version, value)) === 'made' ? 'renewed' : 'waits';
+    }
+    renewed.push({ secret, state });
+    onRenewed({ secret, state });
+  }
+  return renewed;
+}
+
+/**
+ * Lists the roles whose newest password is not yet applied.
+ * @throws ClusterRefused if Cassandra rejects both passwords of a role.
+ */
+export async function rolesWithPendingPassword(
+  deps: Pick<PasswordRotationDeps, 'target' | 'open'>,
+): Promise<readonly RingRole[]> {
+  const waiting: RingRole[] = [];
+  for (const role of RING_ROLES) if (!(await acceptsNewestPassword(role, deps))) waiting.push(role);
+  return waiting;
+}
+
+/** Whether Cassandra accepts the role's newest password. @throws ClusterRefused if it rejects both passwords. */
+async function acceptsNewestPassword(
+  role: RingRole,
+  { target, open }: Pick<PasswordRotationDeps, 'target' | 'open'>,
+): Promise<boolean> {
+  const canLogIn = async (login: RingLogin) => {
+    try {
+      await (await open(target.contact, login)).close();
+      return true;
+    } catch (error) {
+      if (error instanceof LoginRefused) return false;
+      throw error;
+    }
+  };
+  const login = await target.login(role);
+  if (await canLogIn(newestOf(login))) return true;
+  if (login.before !== undefined && (await canLogIn({ ...newestOf(login), ...login.before }))) return false;
+  throw new ClusterRefused(
+    `Cassandra rejects every password in the secret of role ${role}: run ${initCommand(target)}`,
+  );
+}

@@ -1,0 +1,208 @@
+/** The `SecretStore` interface that the `keys` commands use, and its Secrets Manager implementation. */
+
+import { createHash } from 'node:crypto';
+import type { DescribeSecretCommandOutput, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
+import type * as z from 'zod';
+import { bounded, failed } from '../../app/cli/aws.ts';
+import type { DeclaredSecret } from './declared-secrets.ts';
+
+export interface SecretState {
+  readonly arn: string;
+  /** The id of the `AWSCURRENT` version, or undefined if the secret has no value. */
+  readonly currentVersion: string | undefined;
+}
+
+export interface ReplicaState {
+  readonly region: string;
+  readonly state: 'in-sync' | 'waiting' | 'failed';
+  /** The replication status message from AWS. */
+  readonly detail: string;
+}
+
+export interface SecretStore {
+  /** Undefined when the secret does not exist, or is scheduled for deletion. */
+  stateOf(secret: DeclaredSecret): Promise<SecretState | undefined>;
+  /** Stores the initial value. If callers race, exactly one gets `made` and the other values are discarded. */
+  putFirst(secret: DeclaredSecret, arn: string, value: unknown): Promise<'made' | 'there'>;
+  /** Stores a new value. The old value becomes the previous version. */
+  replace(secret: DeclaredSecret, value: unknown): Promise<void>;
+  /** Like `replace`, but only if `version` is still current. If callers race, exactly one gets `made`. */
+  replaceVersion(secret: DeclaredSecret, version: string, value: unknown): Promise<'made' | 'there'>;
+  /** @throws Error that includes the secret's name but never its value. */
+  read<Schema extends z.ZodType>(secret: DeclaredSecret, schema: Schema): Promise<z.infer<Schema>>;
+  /**
+   * Reads the previous value.
+   * @param at epoch ms. Reads the value that was current at that time instead, if it has since been replaced. AWS keeps
+   * the last 100 versions.
+   * @returns undefined if there is no previous value.
+   */
+  readPrevious<Schema extends z.ZodType>(
+    secret: DeclaredSecret,
+    schema: Schema,
+    at?: number,
+  ): Promise<z.infer<Schema> | undefined>;
+  /** Returns the creation time of the current version, in epoch ms. */
+  changedAt(secret: DeclaredSecret): Promise<number>;
+  replicasOf(secret: DeclaredSecret): Promise<readonly ReplicaState[]>;
+  /** Retries a failed replication to a region. */
+  replicateAgain(secret: DeclaredSecret, region: string): Promise<void>;
+  close(): void;
+}
+
+/** Secrets Manager's staging labels. */
+const CURRENT = 'AWSCURRENT';
+const PREVIOUS = 'AWSPREVIOUS';
+const ATTEMPTS_MAX = 5;
+
+export async function openSecretStore(): Promise<SecretStore> {
+  const { default: sdk } = await import('@aws-sdk/client-secrets-manager');
+  const clients = new Map<string, SecretsManagerClient>();
+  const clientFor = (region: string) => {
+    const known = clients.get(region);
+    if (known !== undefined) return known;
+    const client = new sdk.SecretsManagerClient({ region, maxAttempts: ATTEMPTS_MAX });
+    clients.set(region, client);
+    return client;
+  };
+  const describe = async (name: string, region: string) => {
+    try {
+      return await clientFor(region).send(new sdk.DescribeSecretCommand({ SecretId: name }), bounded());
+    } catch (cause) {
+      if (cause instanceof sdk.ResourceNotFoundException) return undefined;
+      throw failed(`cannot describe secret ${name} in ${region}`, cause);
+    }
+  };
+  const get = ({ name, region }: DeclaredSecret) =>
+    clientFor(region)
+      .send(new sdk.GetSecretValueCommand({ SecretId: name }), bounded())
+      .catch((cause: unknown) => {
+        throw failed(`secret ${name} in ${region} cannot be read`, cause);
+      });
+  /** All callers derive the same version id, and AWS accepts only one value per version id. */
+  const putOnce = async (
+    { name, region }: DeclaredSecret,
+    { id, version, value }: { readonly id: string; readonly version: string; readonly value: unknown },
+  ) => {
+    const put = new sdk.PutSecretValueCommand({
+      SecretId: id,
+      SecretString: JSON.stringify(value),
+      ClientRequestToken: version,
+    });
+    try {
+      await clientFor(region).send(put, bounded());
+      return 'made' as const;
+    } catch (cause) {
+      // A concurrent run has already stored a different value under this version id.
+      if (cause instanceof sdk.ResourceExistsException) return 'there' as const;
+      throw failed(`cannot write secret ${name} in ${region}`, cause);
+    }
+  };
+  return {
+    async stateOf({ name, region }) {
+      const described = await describe(name, region);
+      if (described?.ARN === undefined || described.DeletedDate !== undefined) return undefined;
+      return { arn: described.ARN, currentVersion: currentVersionOf(described) };
+    },
+
+    putFirst: (secret, arn, value) => putOnce(secret, { id: arn, version: hashOf(`first value of ${arn}`), value }),
+    replaceVersion: (secret, version, value) =>
+      putOnce(secret, { id: secret.name, version: hashOf(`value after ${version}`), value }),
+
+    async replace({ name, region }, value) {
+      const put = new sdk.PutSecretValueCommand({ SecretId: name, SecretString: JSON.stringify(value) });
+      await clientFor(region)
+        .send(put, bounded())
+        .catch((cause: unknown) => {
+          throw failed(`cannot write secret ${name} in ${region}`, cause);
+        });
+    },
+
+    read: async (secret, schema) => parseValue(secret.name, (await get(secret)).SecretString, schema),
+    changedAt: async (secret) => (await get(secret)).CreatedDate?.getTime() ?? 0,
+
+    async readPrevious({ name, region }, schema, at) {
+      const id = at === undefined ? undefined : await replacedVersion(clientFor(region), { name, at });
+      const version = id === undefined ? { VersionStage: PREVIOUS } : { VersionId: id };
+      const before = new sdk.GetSecretValueCommand({ SecretId: name, ...version });
+      const found = await clientFor(region)
+        .send(before, bounded())
+        .catch((cause: unknown) => {
+          if (cause instanceof sdk.ResourceNotFoundException) return undefined;
+          throw failed(`cannot read the previous version of secret ${name} in ${region}`, cause);
+        });
+      return found === undefined ? undefined : parseValue(name, found.SecretString, schema);
+    },
+
+    async replicasOf(secret) {
+      const primary = await describe(secret.name, secret.region);
+      return Promise.all(
+        secret.replicaRegions.map(async (region): Promise<ReplicaState> => {
+          const status = primary?.ReplicationStatus?.findLast(({ Region: of }) => of === region);
+          const detail = status?.StatusMessage ?? status?.Status ?? 'the replica does not exist';
+          if (status?.Status === 'Failed') return { region, state: 'failed', detail };
+          if (status?.Status !== 'InSync') return { region, state: 'waiting', detail };
+          // Confirm against the replica itself, which instances in that region read.
+          const replica = await describe(secret.name, region);
+          const same = replica !== undefined && currentVersionOf(replica) === (primary && currentVersionOf(primary));
+          return { region, state: same ? 'in-sync' : 'waiting', detail };
+        }),
+      );
+    },
+
+    async replicateAgain({ name, region }, replicaRegion) {
+      const again = new sdk.ReplicateSecretToRegionsCommand({
+        SecretId: name,
+        AddReplicaRegions: [{ Region: replicaRegion }],
+      });
+      await clientFor(region)
+        .send(again, bounded())
+        .catch((cause: unknown) => {
+          throw failed(`cannot replicate secret ${name} to ${replicaRegion}`, cause);
+        });
+    },
+
+    close() {
+      for (const client of clients.values()) client.destroy();
+    },
+  };
+}
+
+/** Returns the id of the version that was current at `at` (epoch ms), or undefined if it is still current. */
+async function replacedVersion(
+  client: SecretsManagerClient,
+  { name, at }: { readonly name: string; readonly at: number },
+): Promise<string | undefined> {
+  const { ListSecretVersionIdsCommand } = (await import('@aws-sdk/client-secrets-manager')).default;
+  const list = new ListSecretVersionIdsCommand({ SecretId: name, IncludeDeprecated: true, MaxResults: 100 });
+  const { Versions: versions = [] } = await client.send(list, bounded()).catch((cause: unknown) => {
+    throw failed(`versions of secret ${name} cannot be listed`, cause);
+  });
+  const [then] = versions
+    .filter(({ CreatedDate: madeAt }) => Number(madeAt) <= at)
+    .sort((one, other) => Number(other.CreatedDate) - Number(one.CreatedDate));
+  return then?.VersionStages?.includes(CURRENT) === true ? undefined : then?.VersionId;
+}
+
+function currentVersionOf({ VersionIdsToStages: versions }: DescribeSecretCommandOutput): string | undefined {
+  return Object.entries(versions ?? {}).find(([, stages]) => stages.includes(CURRENT))?.[0];
+}
+
+function hashOf(text: string): string {
+  return createHash('sha256').update(text).digest('hex');
+}
+
+function parseValue<Schema extends z.ZodType>(name: string, text: string | undefined, schema: Schema): z.infer<Schema> {
+  const parsed = schema.safeParse(parseJson(text ?? ''));
+  if (parsed.success) return parsed.data;
+  const fields = parsed.error.issues.map(({ path, code }) => `${path.join('.') || '(root)'} (${code})`);
+  throw new Error(`secret ${name} has invalid fields: ${fields.join(', ')}`);
+}
+
+function parseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    // Discard the error, because its message would quote the secret.
+    return undefined;
+  }
+}

@@ -1,0 +1,88 @@
+/** Resolves the target of a `keys` command: an environment, or a Cassandra cluster given by `--ring FILE`. */
+
+import { RING_ROLES } from '../../app/cassandra/admin/logins.ts';
+import { primaryRegion } from '../../regions/derived.ts';
+import type { Environment } from '../../regions/schema.ts';
+import { requireAccount } from '../account.ts';
+import { readRingFile } from '../cassandra/cluster/ring-file.ts';
+import { requireSingleTarget, type TargetOptions } from '../cassandra/cluster/target.ts';
+import { type DeclaredSecret, declaredSecrets } from './declared-secrets.ts';
+import { openFileStore } from './file-store.ts';
+import { openSecretStore, type SecretStore } from './secret-store.ts';
+
+export interface KeysTarget {
+  /** The target as command-line arguments: `prod` or `--ring FILE`. */
+  readonly named: string;
+  /** Used in the CAs' common names. */
+  readonly environment: string;
+  readonly secrets: readonly DeclaredSecret[];
+  /** @throws WrongAccount */
+  openStore(): Promise<SecretStore>;
+  /** Lists a role's instances launched before the given time (epoch ms). */
+  startedBefore(role: string, moment: number): Promise<readonly string[]>;
+}
+
+/** @throws RangeError for an environment without secrets. */
+export function environmentKeys(environment: Environment): KeysTarget {
+  const { name, account } = environment;
+  const secrets = declaredSecrets(environment);
+  if (secrets.length === 0)
+    throw new RangeError(
+      `environment: got ${name}, expected a two-region environment; a single instance generates its own secrets`,
+    );
+  return {
+    named: name,
+    environment: name,
+    secrets,
+    openStore: async () => {
+      await requireAccount({ account, region: primaryRegion(environment).name });
+      return openSecretStore();
+    },
+    startedBefore: async (role, moment) =>
+      (await import('./older-instances.ts')).startedBefore(environment, { role, moment }),
+  };
+}
+
+/** @throws ClusterRefused listing every invalid field of the file. */
+function clusterFileKeys(file: string): KeysTarget {
+  const { secretsFolder, regions, witness } = readRingFile(file);
+  const nodes = [...regions, ...(witness === undefined ? [] : [witness])].flatMap((one) => one.nodes);
+  return {
+    named: `--ring ${file}`,
+    environment: CLUSTER_FILE_ENVIRONMENT,
+    secrets: clusterSecrets(nodes),
+    openStore: async () => openFileStore(secretsFolder),
+    // The file describes only Cassandra nodes.
+    startedBefore: async () => [],
+  };
+}
+
+/** The environment name in the CAs of a cluster given by `--ring FILE`. */
+export const CLUSTER_FILE_ENVIRONMENT = 'test';
+const ZONE = 'ring.test';
+
+/** Declares the secrets of a standalone Cassandra cluster. */
+export function clusterSecrets(
+  nodes: readonly { readonly name: string; readonly address: string }[],
+): readonly DeclaredSecret[] {
+  const declared = (kind: DeclaredSecret['kind'], shortName: string): DeclaredSecret => ({
+    ...{ name: `${kind}/${shortName}`, shortName, kind, identity: undefined },
+    ...{ stackName: CLUSTER_FILE_ENVIRONMENT, region: 'us-east-1', replicaRegions: [] },
+  });
+  return [
+    ...['nodes', 'clients'].map((name) => declared('ring-authority', name)),
+    ...RING_ROLES.map((name) => declared('ring-role', name)),
+    ...nodes.map(({ name, address }) => ({
+      ...declared('ring-node', name),
+      identity: { address, domainNames: [`${name}.${ZONE}`] as const },
+    })),
+  ];
+}
+
+/** @throws ClusterRefused unless exactly one of `environment` and `ring` is set. */
+export async function openKeysTarget({ environment, ring }: Omit<TargetOptions, 'contact'>): Promise<KeysTarget> {
+  requireSingleTarget({ environment, ring });
+  if (ring !== undefined) return clusterFileKeys(ring);
+  const { loadEnvironment } = await import('../../regions/environments.ts');
+  return environmentKeys(loadEnvironment(environment ?? ''));
+}

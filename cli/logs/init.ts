@@ -1,0 +1,134 @@
+/** `picl-idp logs init`: creates or updates OpenSearch's retention policy, dashboard and index template. */
+
+import { createHash } from 'node:crypto';
+import type { Output } from '../../app/cli/options.ts';
+import { LINES_INDEX } from '../../app/platform/log-fields.ts';
+import { twoRegionsOf } from '../../regions/derived.ts';
+import type { Environment } from '../../regions/schema.ts';
+import { connectTo, connectToEnvironment, type SearchConnection, type SearchResponse } from './connection.ts';
+import { retentionPolicy } from './retention.ts';
+import { savedObjects } from './saved-objects.ts';
+import { linesMapping, linesTemplate } from './template.ts';
+
+export interface InitOptions {
+  readonly url?: string;
+  readonly json: boolean;
+}
+
+type State = 'made' | 'changed' | 'already' | 'missing';
+
+const STATE_LABELS: Readonly<Record<State, string>> = {
+  made: 'created',
+  changed: 'changed',
+  already: 'up to date',
+  missing: 'not supported by this OpenSearch',
+};
+/** The error, with status 400, for the API of a missing plugin. Amazon OpenSearch Service has all required plugins. */
+const MISSING_PLUGIN = /^no handler found/;
+
+/** An OpenSearch resource that this command manages. */
+interface ManagedResource {
+  readonly name: string;
+  /** The desired state. The resource is rewritten when its hash changes. */
+  readonly definition: unknown;
+  readonly path: string;
+  /** @param mark the definition's hash, stored with the resource to detect changes */
+  write(mark: string, before: SearchResponse): Promise<void>;
+}
+
+/** Idempotent: a resource is written only if it is missing or differs from this release's definition. */
+export async function initializeAndPrint(
+  environment: Environment,
+  options: InitOptions,
+  output: Output,
+): Promise<void> {
+  const { search } = twoRegionsOf(environment);
+  const { url, json } = options;
+  const connection = url === undefined ? await connectToEnvironment(environment) : connectTo(url);
+  try {
+    const states: Record<string, State> = {};
+    // The template comes last, because log routers start indexing as soon as it exists.
+    for (const resource of [retention(connection, search), dashboards(connection), template(connection, search)]) {
+      const state = await reconcile(resource, connection);
+      states[resource.name] = state;
+      if (!json) output.log(`${resource.name}: ${STATE_LABELS[state]}`);
+    }
+    if (json) output.log(JSON.stringify({ environment: environment.name, ...states }));
+  } finally {
+    await connection.close();
+  }
+}
+
+async function reconcile({ definition, path, write }: ManagedResource, { call }: SearchConnection): Promise<State> {
+  const before = await call('GET', path, { allowed: [400, 404] });
+  if (before.statusCode === 400) {
+    if (MISSING_PLUGIN.test(String(Object(before.body).error))) return 'missing';
+    throw new Error(`OpenSearch rejected GET ${path}: ${JSON.stringify(before.body)}`);
+  }
+  const mark = `definition ${createHash('sha256').update(JSON.stringify(definition)).digest('hex').slice(0, 12)}`;
+  const exists = before.statusCode !== 404;
+  if (exists && JSON.stringify(before.body).includes(mark)) return 'already';
+  await write(mark, before);
+  return exists ? 'changed' : 'made';
+}
+
+function template({ call }: SearchConnection, size: { readonly machines: number }): ManagedResource {
+  const definition = linesTemplate(size);
+  const path = `/_index_template/${LINES_INDEX}`;
+  return {
+    name: 'fields of lines',
+    definition,
+    path,
+    write: async (mark) => {
+      await call('PUT', path, { body: { ...definition, _meta: { mark } } });
+      // Add new fields to existing indices too. If a field's type changed, this fails with 400 and they keep their old
+      // mapping.
+      await call('PUT', `/${LINES_INDEX}/_mapping`, { body: linesMapping(), allowed: [400, 404] });
+    },
+  };
+}
+
+function retention({ call }: SearchConnection, size: { readonly daysKept: number }): ManagedResource {
+  const definition = retentionPolicy(size);
+  const path = `/_plugins/_ism/policies/${LINES_INDEX}`;
+  return {
+    name: `lines are kept for ${size.daysKept} days`,
+    definition,
+    path,
+    write: async (mark, { statusCode, body: before }) => {
+      const policy = { ...definition, description: `${definition.description} ${mark}` };
+      const isNew = statusCode === 404;
+      const { _seq_no: number, _primary_term: term } = Object(before);
+      const condition = isNew ? '' : `?if_seq_no=${number}&if_primary_term=${term}`;
+      await call('PUT', path + condition, { body: { policy } });
+      const days = await call('GET', `/_alias/${LINES_INDEX}`, { allowed: [404] });
+      // Existing indices keep the policy that they were created with, so update each one.
+      const act = `/_plugins/_ism/${isNew ? 'add' : 'change_policy'}`;
+      for (const index of days.statusCode === 404 ? [] : Object.keys(Object(days.body))) {
+        await call('POST', `${act}/${index}`, { body: { policy_id: LINES_INDEX } });
+      }
+    },
+  };
+}
+
+function dashboards({ call }: SearchConnection): ManagedResource {
+  const definition = savedObjects();
+  const api = '/_dashboards/api/saved_objects';
+  return {
+    name: 'searches and dashboard',
+    definition,
+    path: `${api}/dashboard/${LINES_INDEX}`,
+    write: async (mark) => {
+      // The dashboard is written last and carries the hash of all saved objects.
+      const marked = definition.map((object) =>
+        object.type === 'dashboard'
+          ? {
+              ...object,
+              attributes: { ...object.attributes, description: `${object.attributes['description']} ${mark}` },
+            }
+          : object,
+      );
+      await call('POST', `${api}/_bulk_create?overwrite=true`, { body: marked, headers: { 'osd-xsrf': 'true' } });
+    },
+  };
+}

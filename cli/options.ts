@@ -1,0 +1,34 @@
+/** Command-line options shared by several operator commands. */
+
+import { Option } from 'commander';
+import { readEndpoint } from '../app/cli/options.ts';
+
+const ASSEMBLY_FOLDER = 'cdk.out';
+
+export interface TemplatesOptions {
+  readonly assembly: string;
+  readonly json: boolean;
+}
+
+export function assemblyOption(): Option {
+  return new Option('--assembly <folder>', 'the cloud assembly written by `npm run synth`').default(ASSEMBLY_FOLDER);
+}
+
+/** Keeps old scripts working for commands that no longer read templates: `--assembly` only prints a warning. */
+export function ignoredAssemblyOption(): Option {
+  return new Option('--assembly <folder>', 'ignored: environments are read from regions/').argParser((folder) => {
+    console.error(`--assembly is ignored: the environment is read from regions/, not from ${folder}`);
+    return folder;
+  });
+}
+
+export function ringOption(): Option {
+  return new Option('--ring <file>', 'a file that describes a Cassandra cluster, instead of an environment');
+}
+
+export function contactOption(): Option {
+  return new Option(
+    '--contact <host:port>',
+    'the CQL contact point: a Cassandra node, the load balancer or a locally forwarded port',
+  ).argParser(readEndpoint);
+}

@@ -1,0 +1,26 @@
+#!/usr/bin/env node
+/** Entry point of the operator CLI: `picl-idp COMMAND`. */
+
+import { runCommandLine } from '../app/cli/command-line.ts';
+import { serviceCommands } from '../app/cli/commands.ts';
+import { clusterCommand } from './cassandra/cluster/command.ts';
+import { regionCommand } from './cassandra/region/command.ts';
+import { ringCommand } from './cassandra/ring/command.ts';
+import { costCommand } from './cost/command.ts';
+import { doctorCommand } from './doctor/command.ts';
+import { environmentKeysCommand } from './keys/command.ts';
+import { logsOfEnvironmentsCommand } from './logs/command.ts';
+
+await runCommandLine(
+  'Operates the identity service: AWS account, secrets and keys, Cassandra cluster and schema, storage nodes and their users, and cost.',
+  [
+    ...serviceCommands(
+      environmentKeysCommand(),
+      clusterCommand(),
+      ringCommand(),
+      regionCommand(),
+      logsOfEnvironmentsCommand(),
+    ),
+    ...[costCommand(), doctorCommand()],
+  ],
+);

@@ -1,0 +1,116 @@
+/** Forwards a local port to an internal HTTPS host, through an SSM session on an instance that may reach it. */
+
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { connect } from 'node:net';
+import { setTimeout as wait } from 'node:timers/promises';
+import { findPorts } from '../app/box/ports.ts';
+import { bounded, failed } from '../app/cli/aws.ts';
+import { HTTPS_PORT } from '../lib/ports.ts';
+
+const OPEN_MS_MAX = 60_000;
+const POLL_MS = 200;
+const END_MS_MAX = 5000;
+const SAID_CHARACTERS_MAX = 500;
+/** AWS's Session Manager plugin, which the AWS CLI also uses. */
+const PLUGIN = 'session-manager-plugin';
+/** The plugin reads the session token from this variable, which keeps it out of process listings. */
+const TOKEN_VARIABLE = 'AWS_SSM_START_SESSION_RESPONSE';
+
+export interface PortSession {
+  /** The local end of the tunnel. */
+  readonly port: number;
+  close(): Promise<void>;
+}
+
+interface PortSessionOptions {
+  readonly region: string;
+  readonly instanceId: string;
+  /** The instance's role, for error messages. */
+  readonly via: string;
+  readonly host: string;
+}
+
+/** @throws Error when the session does not open */
+export async function openPortSession({ region, instanceId, via, host }: PortSessionOptions): Promise<PortSession> {
+  const { near: port } = await findPorts({ near: 0 });
+  const { default: sdk } = await import('@aws-sdk/client-ssm');
+  const client = new sdk.SSMClient({ region });
+  const request = {
+    Target: instanceId,
+    DocumentName: 'AWS-StartPortForwardingSessionToRemoteHost',
+    Parameters: {
+      host: [host],
+      portNumber: [String(HTTPS_PORT)],
+      localPortNumber: [String(port)],
+    },
+  };
+  const { SessionId, TokenValue, StreamUrl } = await client
+    .send(new sdk.StartSessionCommand(request), bounded())
+    .catch((cause: unknown) => {
+      throw failed(`no session opens on the ${via} ${instanceId}`, cause);
+    });
+  const { AWS_PROFILE: profile = '' } = process.env;
+  const plugin = spawn(
+    PLUGIN,
+    [TOKEN_VARIABLE, region, 'StartSession', profile, JSON.stringify(request), `https://ssm.${region}.amazonaws.com`],
+    {
+      env: { ...process.env, [TOKEN_VARIABLE]: JSON.stringify({ SessionId, TokenValue, StreamUrl }) },
+      stdio: ['ignore', 'pipe', 'pipe'],
+    },
+  );
+  const close = async () => {
+    await end(plugin);
+    // AWS terminates an abandoned session after its idle timeout.
+    await client.send(new sdk.TerminateSessionCommand({ SessionId }), bounded()).catch(() => undefined);
+    client.destroy();
+  };
+  try {
+    await waitUntilOpen(plugin, port, via);
+  } catch (error) {
+    await close();
+    throw error;
+  }
+  return { port, close };
+}
+
+/** @throws Error with the session's output if it exits or times out. */
+async function waitUntilOpen(plugin: ChildProcess, port: number, via: string): Promise<void> {
+  let said = '';
+  for (const stream of [plugin.stdout, plugin.stderr]) {
+    stream?.setEncoding('utf8').on('data', (text: string) => {
+      said = (said + text).slice(-SAID_CHARACTERS_MAX);
+    });
+  }
+  const notThere = once(plugin, 'error').then(([cause]) => {
+    throw new Error(`${PLUGIN} must be installed, the plugin of the AWS command line for sessions`, { cause });
+  });
+  notThere.catch(() => undefined);
+  const endsAt = Date.now() + OPEN_MS_MAX;
+  while (!(await answers(port))) {
+    if (plugin.exitCode !== null || Date.now() > endsAt) {
+      throw new Error(`the session through a ${via} does not open: ${said.trim()}`);
+    }
+    await Promise.race([wait(POLL_MS), notThere]);
+  }
+}
+
+function answers(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect(port, '127.0.0.1');
+    const end = (isOpen: boolean) => {
+      socket.destroy();
+      resolve(isOpen);
+    };
+    socket.once('connect', () => end(true)).once('error', () => end(false));
+  });
+}
+
+async function end(plugin: ChildProcess): Promise<void> {
+  if (plugin.pid === undefined || plugin.exitCode !== null || plugin.signalCode !== null) return;
+  const ended = once(plugin, 'exit');
+  plugin.kill('SIGINT');
+  const timer = setTimeout(() => plugin.kill('SIGKILL'), END_MS_MAX);
+  await ended;
+  clearTimeout(timer);
+}

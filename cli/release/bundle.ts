@@ -1,0 +1,98 @@
+/**
+ * Builds a release's contents: the bundled programs of `app/`, the web pages and the systemd units. The output must not
+ * depend on the time, path or commit.
+ */
+
+import '../esbuild-without-thread.ts';
+import { cpSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { buildSync } from 'esbuild';
+import { isSourceName } from '../source-files.ts';
+import { buildPages } from './pages.ts';
+
+/** Entry points by their name in the release. */
+const ENTRY_POINTS = {
+  webhead: 'app/services/webhead/main.ts',
+  stretcher: 'app/services/webhead/stretcher/main.ts',
+  keysigner: 'app/services/keysigner/main.ts',
+  dbwriter: 'app/services/dbwriter/main.ts',
+  tokenserver: 'app/services/tokenserver/main.ts',
+  syncstorage: 'app/services/syncstorage/main.ts',
+  'log-router': 'app/services/log-router/main.ts',
+  'mail-sink': 'app/mail/sink/main.ts',
+  loadtest: 'app/loadtest/main.ts',
+  'loadtest-store': 'app/loadtest/store/main.ts',
+  box: 'app/box/main.ts',
+  machine: 'app/host/boot/main.ts',
+  'cassandra-node': 'app/cassandra/node/main.ts',
+  'picl-idp': 'app/cli/picl-idp.ts',
+} as const;
+
+/** Bundled CommonJS packages need `require` to load Node's built-in modules. */
+const BANNER =
+  "import { createRequire as createRequireOfRelease } from 'node:module'; const require = createRequireOfRelease(import.meta.url);";
+
+/**
+ * With `keepNames`, esbuild redefines the name of every closure each time one is created, which took a sixth of a webhead's CPU time. Only
+ * classes need it, because errors take their names from them. So its helper is limited to names that sort before the lower-case letters.
+ */
+const SET_NAME = '__defProp(target,"name",{value,configurable:!0})';
+const SET_CLASS_NAME = `value<"a"?${SET_NAME}:target`;
+
+/**
+ * Writes the contents of a release.
+ * @param root the project root.
+ * @param folder an empty output directory.
+ * @param release the release id, a prefix of the hash of its inputs.
+ * @param nodeVersion the Node version that the release runs on.
+ */
+export function writeReleaseContent({
+  root,
+  folder,
+  release,
+  version,
+  nodeVersion,
+}: {
+  root: string;
+  folder: string;
+  release: string;
+  version: string;
+  nodeVersion: string;
+}): void {
+  const content = { version, source: 'picl-idp', release };
+  const { outputFiles } = buildSync({
+    absWorkingDir: root,
+    entryPoints: { ...ENTRY_POINTS },
+    outdir: folder,
+    bundle: true,
+    splitting: true,
+    platform: 'node',
+    target: 'node24',
+    format: 'esm',
+    write: false,
+    // Identifiers are not minified, to keep function names in stack traces.
+    minifySyntax: true,
+    minifyWhitespace: true,
+    keepNames: true,
+    legalComments: 'none',
+    banner: { js: BANNER },
+    define: { RELEASE_CONTENT: JSON.stringify(content) },
+    entryNames: '[name]',
+    chunkNames: 'chunk-[hash]',
+    // Chunk hashes depend on paths, so a symlinked node_modules must not be resolved.
+    preserveSymlinks: true,
+    // Ignore any tsconfig.json on disk.
+    tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
+    logLevel: 'error',
+  });
+  if (!outputFiles.some(({ text }) => text.includes(SET_NAME)))
+    throw new Error(
+      `no bundle contains ${SET_NAME}: adapt SET_NAME in cli/release/bundle.ts to this version of esbuild`,
+    );
+  mkdirSync(folder, { recursive: true });
+  for (const { path, text } of outputFiles) writeFileSync(path, text.replace(SET_NAME, SET_CLASS_NAME));
+  buildPages({ root, folder: join(folder, 'pages') });
+  cpSync(join(root, 'app/host/units'), join(folder, 'units'), { recursive: true, filter: isSourceName });
+  writeFileSync(join(folder, 'package.json'), '{"type":"module"}\n');
+  writeFileSync(join(folder, 'release.json'), `${JSON.stringify({ ...content, node: nodeVersion }, null, 2)}\n`);
+}

@@ -1,0 +1,36 @@
+/** `npm run review`: describes the effect of an infrastructure change on AWS, for the reviewer. */
+
+import { Command } from 'commander';
+import { BaseRefused } from './guard/base.ts';
+import { compareWithCommit } from './guard/compare.ts';
+import { SynthesisFailed } from './report-errors.ts';
+import { reviewMarkdown } from './review/markdown.ts';
+import { reviewChange } from './review/review.ts';
+import { readSourceChanges } from './review/sources.ts';
+
+const EXIT_NOT_COMPARED = 2;
+
+new Command('npm run review --')
+  .description(
+    'Describes the effect of the changes since a base commit, as Markdown: changes that AWS rejects, data loss, replaced instances, settings, permissions, cost and deploy steps. Does not call AWS. Exits with code 0 regardless of the findings, or 2 if the comparison could not run.',
+  )
+  .argument('[base]', 'the commit to compare with (default: the merge base with main)')
+  .option('--json', 'print JSON', false)
+  .showHelpAfterError('(run npm run review -- --help for usage)')
+  .action((base: string | undefined, { json }: { json: boolean }) => {
+    try {
+      process.stdout.write(review(base, json));
+    } catch (error) {
+      if (!(error instanceof BaseRefused || error instanceof SynthesisFailed)) throw error;
+      // The message is shared with the guard, where the base is the `--base` option.
+      console.error(`review: ${error.message.replace(/^--base/, 'base')}`);
+      process.exitCode = EXIT_NOT_COMPARED;
+    }
+  })
+  .parse();
+
+function review(baseRef: string | undefined, json: boolean): string {
+  const { base, snapshots, comparison } = compareWithCommit(baseRef, process.cwd());
+  const found = reviewChange(base, comparison, readSourceChanges(base, snapshots.operatorSettings, process.cwd()));
+  return json ? `${JSON.stringify(found, null, 1)}\n` : reviewMarkdown(found);
+}

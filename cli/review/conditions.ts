@@ -1,0 +1,69 @@
+/** Finds changes that may fail depending on timing or account state, which the templates do not show. */
+
+import { INSTANCE_TYPES } from '../../regions/aws-facts.ts';
+import { type AssembledStack, asObject, type Properties } from '../assembly.ts';
+import { pairsOf } from '../guard/before-after.ts';
+import type { Comparison } from '../guard/compare.ts';
+import { instanceGroups } from '../instance-groups.ts';
+import type { ReviewedEnvironment } from './environments.ts';
+import { formatLocations, formatNames, mergeSimilar, nameOfResource } from './labels.ts';
+
+export interface Condition {
+  readonly what: string;
+  readonly where: string;
+}
+
+/** Volume properties that EC2 modifies in place. */
+const VOLUME_PROPERTIES = ['Size', 'Iops', 'Throughput', 'VolumeType'];
+
+export function conditionsOf(
+  comparison: Comparison,
+  environments: readonly ReviewedEnvironment[],
+): readonly Condition[] {
+  const all = [...comparison.before, ...comparison.after];
+  const vcpus = environments.filter(({ isEnvironment }) => isEnvironment).flatMap(vcpuIncreases);
+  return [
+    ...changedVolumes(comparison),
+    ...shrinkingOpenSearch(comparison),
+    ...mergeSimilar(vcpus).map(({ text, group }) => ({
+      what: text,
+      where: formatLocations(group, all),
+    })),
+  ];
+}
+
+function changedVolumes(comparison: Comparison): readonly Condition[] {
+  const changed = pairsOf(comparison, 'AWS::EC2::Volume').filter(({ old, now }) =>
+    VOLUME_PROPERTIES.some((name) => old[name] !== now[name]),
+  );
+  if (changed.length === 0) return [];
+  const names = formatNames(changed.map(({ id, resource, stack }) => nameOfResource(id, resource, stack)));
+  const what = `The volumes of ${names} are modified in place. EC2 rejects this if a volume was modified within the last six hours.`;
+  return [{ what, where: formatLocations(changed, comparison.after) }];
+}
+
+function shrinkingOpenSearch(comparison: Comparison): readonly Condition[] {
+  const size = (properties: Properties) => Number(asObject(properties['EBSOptions'])['VolumeSize'] ?? 0);
+  const changed = pairsOf(comparison, 'AWS::OpenSearchService::Domain').filter(({ old, now }) => size(now) < size(old));
+  if (changed.length === 0) return [];
+  const what = "The OpenSearch domain's volumes shrink. OpenSearch Service rejects this if the stored logs do not fit.";
+  return [{ what, where: formatLocations(changed, comparison.after) }];
+}
+
+function vcpuIncreases({ name, before, after }: ReviewedEnvironment) {
+  return [...Map.groupBy(after, ({ region }) => region)].flatMap(([region, group]) => {
+    const [stack] = group;
+    const [from, to] = [before.filter((one) => one.region === region), group].map(processors);
+    if (stack === undefined || from === undefined || to === undefined || from === 0 || to <= from) return [];
+    const text = `Instances may need up to ${to} vCPUs per region (previously ${from}). Check the account's EC2 quota with \`npx picl-idp doctor ${name}\`.`;
+    return [{ text, stack }];
+  });
+}
+
+/** Sums the vCPUs of all groups at maximum size. Unknown instance types count as zero. */
+function processors(stacks: readonly AssembledStack[]): number {
+  return instanceGroups(stacks).reduce(
+    (sum, { instanceType, machinesMax }) => sum + machinesMax * (INSTANCE_TYPES[instanceType]?.vcpus ?? 0),
+    0,
+  );
+}

@@ -1,0 +1,92 @@
+/** Compares an environment's monthly cost before and after a change. */
+
+import type { AssembledStack } from '../assembly.ts';
+import type { CostLine } from '../cost/lines.ts';
+import { dollarsOf, groupTitle } from '../cost/lines.ts';
+import { type EnvironmentCost, priceEnvironment } from '../cost/price-environment.ts';
+import type { ReviewedEnvironment } from './environments.ts';
+
+interface CostItem {
+  /** For example `webheads: 6 c7g.large -> 6 c7g.xlarge`. */
+  readonly what: string;
+  readonly before: number;
+  readonly after: number;
+}
+
+export interface CostChange {
+  readonly environment: string;
+  /** Dollars per month. */
+  readonly before: number;
+  readonly after: number;
+  /** Largest change first. */
+  readonly items: readonly CostItem[];
+  /** Why the estimate is missing or incomplete. */
+  readonly unknown?: string;
+}
+
+/** Smaller differences (dollars per month) are ignored. */
+const TOLERANCE_DOLLARS = 0.005;
+
+export function costChanges(environments: readonly ReviewedEnvironment[]): readonly CostChange[] {
+  return environments.filter(({ isEnvironment }) => isEnvironment).flatMap((one) => costChange(one) ?? []);
+}
+
+function costChange({ name: environment, before, after }: ReviewedEnvironment): CostChange | undefined {
+  try {
+    const old = price(before);
+    // Keep the request rate constant. It is derived from the webhead count, but more webheads do not bring more
+    // clients.
+    const now = price(after, old?.requestsPerSecond);
+    const items = costItems(old, now);
+    if (items.length === 0) return undefined;
+    return { environment, before: old?.dollarsAMonth ?? 0, after: now?.dollarsAMonth ?? 0, items, ...missing(now) };
+  } catch (error) {
+    // An old commit's templates may have an unsupported structure.
+    if (!(error instanceof Error)) throw error;
+    return { environment, before: 0, after: 0, items: [], unknown: error.message };
+  }
+}
+
+function price(stacks: readonly AssembledStack[], requestsPerSecond?: number): EnvironmentCost | undefined {
+  if (stacks.length === 0) return undefined;
+  return priceEnvironment(stacks, requestsPerSecond === undefined ? {} : { requestsPerSecond });
+}
+
+function missing(cost: EnvironmentCost | undefined): Pick<CostChange, 'unknown'> {
+  const types = (cost?.unknown ?? []).map(({ type, count }) => `${count} x ${type}`);
+  return types.length === 0 ? {} : { unknown: `no price is known for ${types.join(', ')}` };
+}
+
+function costItems(before: EnvironmentCost | undefined, after: EnvironmentCost | undefined): readonly CostItem[] {
+  const linesOf = (cost: EnvironmentCost | undefined, group: string) =>
+    cost?.groups.find((one) => one.group === group)?.lines ?? [];
+  const groups = new Set([...(before?.groups ?? []), ...(after?.groups ?? [])].map(({ group }) => group));
+  return [...groups]
+    .flatMap((group): readonly CostItem[] => {
+      const [old, now] = [linesOf(before, group), linesOf(after, group)];
+      const isSame = (line: CostLine, others: readonly CostLine[]) =>
+        others.some(
+          (other) => other.what === line.what && Math.abs(dollarsOf(other) - dollarsOf(line)) < TOLERANCE_DOLLARS,
+        );
+      const [removed, added] = [old.filter((line) => !isSame(line, now)), now.filter((line) => !isSame(line, old))];
+      if (removed.length + added.length === 0) return [];
+      // The label shows only the most expensive line. The totals include all lines.
+      const text = (lines: readonly CostLine[]) =>
+        lines
+          .toSorted((left, right) => dollarsOf(right) - dollarsOf(left))
+          .slice(0, 1)
+          .map(amountText)
+          .join('') || 'none';
+      const sum = (lines: readonly CostLine[]) => lines.reduce((total, line) => total + dollarsOf(line), 0);
+      return [
+        { what: `${groupTitle(group)}: ${text(removed)} -> ${text(added)}`, before: sum(removed), after: sum(added) },
+      ];
+    })
+    .sort((left, right) => Math.abs(right.after - right.before) - Math.abs(left.after - left.before));
+}
+
+function amountText({ what, quantity, price: { per } }: CostLine): string {
+  const formatted = quantity.toLocaleString('en-US', { maximumFractionDigits: quantity < 10 ? 2 : 0 });
+  if (per === 'million') return `${formatted} million ${what}`;
+  return per.startsWith('GB') ? `${formatted} GB of ${what}` : `${formatted} ${what}`;
+}

@@ -1,0 +1,280 @@
+/** Plans the deploy of a change: only the necessary commands, in order, with the checks to make between them. */
+
+import { type AssembledStack, keyOf, resourcesByKey, resourcesOf } from '../assembly.ts';
+import { type BeforeAfter, environmentOf, filterByEnvironment, pairsOf } from '../guard/before-after.ts';
+import type { Comparison } from '../guard/compare.ts';
+import { commandsOf, deletionCommands, deployOrder, type Wave } from '../guard/deploy-order.ts';
+import type { Refusal } from '../guard/refusal.ts';
+import { isNeverBaked, needsBake } from './images.ts';
+import type { InstanceChange } from './instances.ts';
+import {
+  atCommit,
+  hasLogSearchChange,
+  logsInitStep,
+  logsSteps,
+  migrationSteps,
+  ringJoinSteps,
+  ringRemoveSteps,
+  ringRestartSteps,
+  secretSteps,
+} from './operator-steps.ts';
+import { refusalsIn } from './refused.ts';
+import { accountSteps, bakeSteps } from './setup-steps.ts';
+import type { SourceChanges } from './sources.ts';
+
+export interface DeployStep {
+  readonly commands: readonly string[];
+  /** A note or manual check that precedes the next step. */
+  readonly afterwards?: string;
+  /** Set on account setup steps, which environments in the same account share. */
+  readonly account?: string;
+}
+
+export interface DeployContext {
+  /** Excludes changes that AWS rejects regardless of deploy order. */
+  readonly comparison: Comparison;
+  readonly machines: readonly InstanceChange[];
+  readonly sources: SourceChanges;
+  /** Whether the deploy bakes new images because the application code changed. Templates do not show this. */
+  readonly isBaked: boolean;
+  /** The Cassandra migrations that the new services need. */
+  readonly migrations: readonly string[];
+  /** The base commit. */
+  readonly base: string;
+}
+
+/**
+ * Above this many stacks in a region, a wildcard is easier to read. Unchanged stacks add only seconds to the deploy.
+ */
+const NAMED_STACKS_MAX = 3;
+const SUBSCRIPTION = 'AWS::SNS::Subscription';
+const NOT_IN_THE_APP = 'cdk deploy does not delete stacks that were removed from the app';
+
+/** @returns no steps if the environment's stacks, baked code and OpenSearch setup are all unchanged. */
+export function deploySteps(name: string, context: DeployContext): readonly DeployStep[] {
+  const { comparison, sources, isBaked, base } = context;
+  const stackSets = filterByEnvironment(comparison, name);
+  const { before, after } = stackSets;
+  const stacks = comparison.changes.stacks.flatMap(({ stack }) => after.find((one) => one.name === stack) ?? []);
+  const gone = before.filter((stack) => !after.some((one) => one.name === stack.name));
+  if (stacks.length + gone.length === 0 && !isBaked)
+    return hasLogSearchChange(after, sources) ? [logsInitStep(name)] : [];
+  if (after.length === 0) return removalSteps(name, before, base);
+  return [
+    ...accountSteps(after, context),
+    ...environmentSteps(name, { ...stackSets, stacks, gone }, context),
+    ...abandonedSteps(comparison.abandoned.filter((stack) => environmentOf(stack) === name)),
+  ];
+}
+
+interface EnvironmentChange extends BeforeAfter {
+  /** The new or changed stacks. */
+  readonly stacks: readonly AssembledStack[];
+  /** The stacks that were removed from the app. */
+  readonly gone: readonly AssembledStack[];
+}
+
+function environmentSteps(name: string, change: EnvironmentChange, context: DeployContext): readonly DeployStep[] {
+  const { before, after, gone } = change;
+  if (after.every(({ environment }) => environment === undefined)) {
+    const commands = ["npm run cdk:release -- deploy 'release-*'"];
+    return [
+      { commands, afterwards: 'this changes how images are baked and affects no running instance' },
+      ...removedStackSteps(gone),
+    ];
+  }
+  if (before.length === 0 || (isNeverBaked(before) && !needsBake(after)))
+    return [...firstDeploySteps(name, after, context), ...removedStackSteps(gone)];
+  const afterwards = `if ${name} has no instances yet, follow the first deploy in docs/aws.md instead of these steps`;
+  return [...(isNeverBaked(before) ? [{ commands: [], afterwards }] : []), ...updateSteps(name, change, context)];
+}
+
+/**
+ * Also used after the first bake, because only stacks without instances can be deployed before it. Every command is
+ * idempotent.
+ */
+function firstDeploySteps(
+  name: string,
+  after: readonly AssembledStack[],
+  context: DeployContext,
+): readonly DeployStep[] {
+  const stackSets = { before: [], after };
+  return [
+    ...bakeSteps(after, context),
+    { commands: ['npm run synth', `npx picl-idp doctor ${name} --fix`] },
+    ...secretSteps(name, stackSets),
+    { commands: [`npx cdk deploy '${name}-*'`] },
+    ...subscriptionSteps(stackSets),
+    ...logsSteps(name, stackSets, context),
+    ...ringJoinSteps(name, stackSets),
+  ];
+}
+
+function updateSteps(name: string, change: EnvironmentChange, context: DeployContext): readonly DeployStep[] {
+  const { comparison, isBaked, migrations, base } = context;
+  const { after, gone } = change;
+  // The bake changes the AMI id in every stack that still has a placeholder.
+  const stacks = after.filter((stack) => change.stacks.includes(stack) || needsBake([stack]));
+  const refusals = refusalsIn(name, comparison);
+  const recreated = after.filter((stack) => refusals.some((refusal) => isRecreatedFor(refusal, stack)));
+  const order = refusals.some(({ isMatterOfOrder }) => isMatterOfOrder) ? deployOrder(change) : undefined;
+  const deployed = after.filter((stack) => stacks.includes(stack) || recreated.includes(stack));
+  const look = postDeployCheck(after);
+  const baking = isBaked ? [bakingStep(name, look)] : [];
+  const joining = ringJoinSteps(name, change);
+  // `cluster migrate` needs all planned nodes up, and has to run before the services are deployed.
+  // The services of a new region would read from replicas that are still empty.
+  const joinsFirst = joining.length > 0 && (migrations.length > 0 || hasNewStack(change, 'services'));
+  const joinLayers = hasNewStack(change, 'peering') ? ['peering', 'data'] : ['data'];
+  const deployNodes = `npx cdk deploy ${joinLayers.map((layer) => `'${name}-*-${layer}'`).join(' ')}`;
+  return [
+    ...ringRemoveSteps(name, change, base),
+    ...bakeSteps(after, context),
+    stacks.length === 0
+      ? { commands: ['npm run synth'] }
+      : { commands: ['npm run synth', `npx cdk diff ${selector(name, stacks)}`], afterwards: 'review the diff' },
+    ...secretSteps(name, change),
+    ...(joinsFirst ? [{ commands: [deployNodes] }, ...joining] : []),
+    ...migrationSteps(name, migrations),
+    ...(recreated.length === 0
+      ? []
+      : [
+          {
+            commands: recreated.flatMap(deletionCommands),
+            afterwards: 'the next deploy recreates the alarms; email subscribers must confirm again',
+          },
+        ]),
+    ...(order === undefined
+      ? [
+          ...(isBaked ? baking : regionSteps(name, deployed, { machines: context.machines, look })),
+          ...removedStackSteps(gone),
+        ]
+      : [...orderSteps(order, { waiting: deployed, all: after }), ...baking]),
+    ...subscriptionSteps(change),
+    ...volumeSteps(change),
+    ...logsSteps(name, change, context),
+    ...(joinsFirst ? [] : joining),
+    ...ringRestartSteps(name, change, context),
+  ];
+}
+
+function hasNewStack({ before, after }: BeforeAfter, layer: string): boolean {
+  return after.some((stack) => stack.layer === layer && !before.some(({ name }) => name === stack.name));
+}
+
+/** Deploys all stacks, because the templates do not show which ones use the new images. */
+function bakingStep(name: string, look: string): DeployStep {
+  return {
+    commands: [`npx cdk deploy '${name}-*'`],
+    afterwards: `the deploy first bakes images for about 30 minutes; then ${look}`,
+  };
+}
+
+/** No commands: they would need other credentials, and the stacks have the same names in both accounts. */
+function abandonedSteps([first]: readonly AssembledStack[]): readonly DeployStep[] {
+  if (first === undefined) return [];
+  return [{ commands: [], afterwards: `the old stacks stay in account ${first.account} until you delete them there` }];
+}
+
+/** Steps for an environment that was removed from the app. Only the base commit still describes its resources. */
+function removalSteps(name: string, stacks: readonly AssembledStack[], base: string): readonly DeployStep[] {
+  if (stacks.some(({ terminationProtection }) => terminationProtection)) return removedStackSteps(stacks);
+  const commands = atCommit(base, ['npm run synth', `npm run destroy -- ${name}`]);
+  return [{ commands, afterwards: `${NOT_IN_THE_APP}: until then ${name} runs and costs money` }];
+}
+
+/** Whether the workaround is to delete and redeploy this monitoring-only stack. */
+function isRecreatedFor({ commands = [], isMatterOfOrder }: Refusal, stack: AssembledStack): boolean {
+  return isMatterOfOrder !== true && deletionCommands(stack).every((command) => commands.includes(command));
+}
+
+/**
+ * Deploys wave by wave, because CloudFormation would reject a single deploy of all stacks.
+ * @param stacks.waiting stacks that need a deploy even if their templates are unchanged.
+ */
+function orderSteps(
+  order: readonly Wave[],
+  { waiting, all }: { readonly waiting: readonly AssembledStack[]; readonly all: readonly AssembledStack[] },
+): readonly DeployStep[] {
+  const left = waiting.filter((stack) => !order.some(({ stacks }) => stacks.some((one) => one.name === stack.name)));
+  const waves: readonly Wave[] = [...order, ...(left.length === 0 ? [] : [{ act: 'deploy' as const, stacks: left }])];
+  return waves.map((wave) => {
+    const commands = commandsOf(wave, all);
+    if (wave.act === 'delete') return { commands, afterwards: NOT_IN_THE_APP };
+    return wave.stacks.some(({ layer }) => layer === 'services')
+      ? { commands, afterwards: postDeployCheck(all) }
+      : { commands };
+  });
+}
+
+/** Formats stacks for the CDK CLI, as names or a wildcard. */
+function selector(environment: string, stacks: readonly AssembledStack[]): string {
+  const regions = [...new Set(stacks.map(({ region }) => region))];
+  const layers = [...new Set(stacks.map(({ layer }) => layer))];
+  if (stacks.length === 1) return stacks.map(({ name }) => name).join(' ');
+  if (layers.length === 1) return `'${environment}-*-${layers[0]}'`;
+  if (regions.length > 1) return `'${environment}-*'`;
+  return stacks.length <= NAMED_STACKS_MAX
+    ? stacks.map(({ name }) => name).join(' ')
+    : `'${environment}-${regions[0]}-*'`;
+}
+
+/** Deploys one region at a time if instances are replaced in several, so that a bad release affects only one. */
+function regionSteps(
+  name: string,
+  stacks: readonly AssembledStack[],
+  { machines, look }: { readonly machines: readonly InstanceChange[]; readonly look: string },
+): readonly DeployStep[] {
+  if (stacks.length === 0) return [];
+  const rolled = machines.filter(({ renewal, environments }) => renewal === 'rolled' && environments.includes(name));
+  const regions = [...new Set(stacks.filter(({ layer }) => layer === 'services').map(({ region }) => region))];
+  const deploy = (some: readonly AssembledStack[]) => `npx cdk deploy ${selector(name, some)}`;
+  if (rolled.length === 0) return [{ commands: [deploy(stacks)] }];
+  if (regions.length < 2) return [{ commands: [deploy(stacks)], afterwards: look }];
+  const rest = stacks.filter(({ region }) => !regions.includes(region));
+  return [
+    ...regions.map((region) => ({
+      commands: [deploy(stacks.filter((stack) => stack.region === region))],
+      afterwards: look,
+    })),
+    ...(rest.length === 0 ? [] : [{ commands: [deploy(rest)] }]),
+  ];
+}
+
+/** Only email subscriptions need a confirmation. */
+function subscriptionSteps({ before, after }: BeforeAfter): readonly DeployStep[] {
+  const known = resourcesByKey(before, SUBSCRIPTION);
+  const mailboxes = resourcesOf(after, SUBSCRIPTION).flatMap((entry) => {
+    const { Protocol: protocol, Endpoint: endpoint } = entry.resource.Properties ?? {};
+    const isNew = known.get(keyOf(entry))?.resource.Properties?.['Endpoint'] !== endpoint;
+    return protocol === 'email' && isNew ? [String(endpoint)] : [];
+  });
+  if (mailboxes.length === 0) return [];
+  const afterwards = `${[...new Set(mailboxes)].join(', ')} gets a confirmation email from AWS for each region, and receives no alarms until it is confirmed`;
+  return [{ commands: [], afterwards }];
+}
+
+function volumeSteps(stackSets: BeforeAfter): readonly DeployStep[] {
+  const grown = pairsOf(stackSets, 'AWS::EC2::Volume').filter(
+    ({ old, now }) => Number(now['Size']) > Number(old['Size']),
+  );
+  if (grown.length === 0) return [];
+  const afterwards =
+    'the volumes are larger now; each file system grows when its instance next starts, or immediately with xfs_growfs (see docs/runbook.md)';
+  return [{ commands: [], afterwards }];
+}
+
+/** Deletes stacks that were removed from the app, importers first. The CDK would leave them running and billed. */
+function removedStackSteps(gone: readonly AssembledStack[]): readonly DeployStep[] {
+  if (gone.length === 0) return [];
+  const waves = deployOrder({ before: gone, after: [] }) ?? [{ stacks: gone.toReversed() }];
+  return [{ commands: waves.flatMap(({ stacks }) => stacks.flatMap(deletionCommands)), afterwards: NOT_IN_THE_APP }];
+}
+
+/** Returns the check to make after a deploy. @param stacks the stacks of one environment. */
+function postDeployCheck(stacks: readonly AssembledStack[]): string {
+  const [dashboard] = resourcesOf(stacks, 'AWS::CloudWatch::Dashboard');
+  const name = dashboard?.resource.Properties?.['DashboardName'];
+  if (name === undefined) return 'check that you can still sign in';
+  return `check the dashboard ${name}: requests succeed, and no alarm fires`;
+}

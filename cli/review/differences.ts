@@ -1,0 +1,68 @@
+/** Diffs two versions of a template value and returns each difference with its path. */
+
+import { isDeepStrictEqual } from 'node:util';
+import { asObject, type Properties, type TemplateValue } from '../assembly.ts';
+
+export interface Difference {
+  /** For example `EBSOptions.VolumeSize`, or `Tags.CostCenter`. */
+  readonly path: string;
+  /** For example `200 -> 400`, or `changes` for values that are too long to show. */
+  readonly values: string;
+}
+
+/** A longer value is better read in `cdk diff`. */
+const VALUE_LENGTH_MAX = 60;
+
+/** Returns at least one difference unless the values are equal. */
+export function differences(
+  before: TemplateValue | undefined,
+  after: TemplateValue | undefined,
+  path = '',
+): readonly Difference[] {
+  if (isDeepStrictEqual(before, after)) return [];
+  const nested = nestedDifferences(before, after, path);
+  if (nested.length > 0) return nested;
+  const [from, to] = [before, after].map(shown);
+  if (from !== undefined && to !== undefined && from !== to) return [{ path, values: `${from} -> ${to}` }];
+  return [{ path, values: before === undefined ? 'is new' : after === undefined ? 'is removed' : 'changes' }];
+}
+
+function nestedDifferences(
+  before: TemplateValue | undefined,
+  after: TemplateValue | undefined,
+  path: string,
+): readonly Difference[] {
+  const [old, now] = [before, after].map((value) => fieldsOf(value, path));
+  if (old !== undefined && now !== undefined) {
+    return Object.keys({ ...old, ...now }).flatMap((name) =>
+      differences(old[name], now[name], path === '' ? name : `${path}.${name}`),
+    );
+  }
+  if (!Array.isArray(before) || !Array.isArray(after) || before.length !== after.length) return [];
+  if (![...before, ...after].every(isPlainObject)) return [];
+  return before.flatMap((item, index) => differences(item, after[index], `${path}[${index}]`));
+}
+
+/** Tags are compared by key, so that a difference names the tag. */
+function fieldsOf(value: TemplateValue | undefined, path: string): Properties | undefined {
+  if (isPlainObject(value)) return value;
+  if (!path.endsWith('Tags')) return undefined;
+  if (value === undefined) return {};
+  const tags = Array.isArray(value) ? value.map(asObject) : undefined;
+  if (tags === undefined || !tags.every(({ Key: key }) => typeof key === 'string')) return undefined;
+  return Object.fromEntries(tags.map(({ Key: key, Value: text = '' }) => [key, text]));
+}
+
+/** References and intrinsic functions are compared as single values. */
+function isPlainObject(value: TemplateValue | undefined): value is Properties {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return false;
+  return !Object.keys(value).some((name) => name === 'Ref' || name.startsWith('Fn::'));
+}
+
+/** Returns undefined unless the value fits on a short line. */
+function shown(value: TemplateValue | undefined): string | undefined {
+  if (value === undefined) return 'none';
+  const isPlain = Array.isArray(value) ? value.every((one) => typeof one !== 'object') : typeof value !== 'object';
+  const text = String(value);
+  return isPlain && text.length <= VALUE_LENGTH_MAX && !text.includes('\n') ? text || '""' : undefined;
+}

@@ -1,0 +1,46 @@
+/** Loads the stacks and topology model, before and after, of each environment that a change affects. */
+
+import { type BeforeAfter, environmentOf, filterByEnvironment } from '../guard/before-after.ts';
+import { readTopology, type Topology } from '../topology/model.ts';
+import { type ReleasesBeforeAfter, withDefaults } from './releases.ts';
+
+export interface ReviewedEnvironment extends BeforeAfter {
+  readonly name: string;
+  /** False for the `releases` pseudo-environment, which bakes the shared images. */
+  readonly isEnvironment: boolean;
+  readonly topologies: { readonly before: Topology; readonly after: Topology } | undefined;
+  /** Why the topologies could not be read. An old commit's templates may have an unsupported structure. */
+  readonly unread: string | undefined;
+}
+
+/** @param changed names of the stacks that differ. */
+export function reviewedEnvironments(
+  { before, after }: BeforeAfter,
+  changed: readonly string[],
+  releases: ReleasesBeforeAfter,
+): readonly ReviewedEnvironment[] {
+  const stacks = [...before, ...after].filter(({ name }) => changed.includes(name));
+  return [...new Set(stacks.map(environmentOf))].map((name) => {
+    const stackSets = filterByEnvironment({ before, after }, name);
+    return {
+      name,
+      isEnvironment: stacks.some(({ environment }) => environment === name),
+      ...stackSets,
+      ...readTopologies(stackSets, releases),
+    };
+  });
+}
+
+function readTopologies(
+  { before, after }: BeforeAfter,
+  releases: ReleasesBeforeAfter,
+): Pick<ReviewedEnvironment, 'topologies' | 'unread'> {
+  try {
+    const old = { topology: readTopology(before), releases: releases.before };
+    const now = { topology: readTopology(after), releases: releases.after };
+    return { topologies: { before: withDefaults(old, now), after: withDefaults(now, old) }, unread: undefined };
+  } catch (error) {
+    if (!(error instanceof Error)) throw error;
+    return { topologies: undefined, unread: error.message };
+  }
+}

@@ -1,0 +1,27 @@
+/** Determines whether instances have a baked image, before and after a change. */
+
+import { isPlaceholderImage } from '../../regions/baked-images.ts';
+import { type AssembledStack, asObject, resourcesOf, type StackResource } from '../assembly.ts';
+
+/** Returns the launch template's AMI id, or its reference to an image that the deploy bakes. */
+export function imageOf(launch: StackResource | undefined): string {
+  return String(asObject(launch?.resource.Properties?.['LaunchTemplateData'])['ImageId']);
+}
+
+export function imagesIn(stacks: readonly AssembledStack[]): readonly string[] {
+  return resourcesOf(stacks, 'AWS::EC2::LaunchTemplate').map(imageOf);
+}
+
+/** Whether a deploy of these stacks fails until images are baked. */
+export function needsBake(stacks: readonly AssembledStack[]): boolean {
+  return imagesIn(stacks).some(isPlaceholderImage);
+}
+
+/** Whether no instance of these stacks can have started. */
+export function isNeverBaked(stacks: readonly AssembledStack[]): boolean {
+  return needsBake(stacks) && imagesIn(stacks).every(isPlaceholderImage);
+}
+
+export function isFirstBake(before: string, after: string): boolean {
+  return isPlaceholderImage(before) && !isPlaceholderImage(after);
+}

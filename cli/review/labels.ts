@@ -1,0 +1,126 @@
+/** Formats and merges the review's labels for resources, instances and locations. */
+
+import { type AssembledStack, asObject, type Resource, tagOf } from '../assembly.ts';
+import { environmentOf } from '../guard/before-after.ts';
+
+/** The layer that exists only in serving regions, not in the witness region. */
+const SERVING_LAYER = 'services';
+/** The hash suffix of a logical id. */
+const ID_HASH = /[0-9A-F]{8}$/;
+/** At least this many consecutive names are shown as a range. */
+const RANGE_LENGTH_MIN = 3;
+/** Longer lists of names are truncated. */
+const NAMES_MAX = 6;
+/** Replaces the region name in texts that differ only by region. */
+const REGION = 'REGION';
+
+/**
+ * Describes where a change applies, for example `prod, both regions`.
+ * @param found the affected items, each with its stack.
+ * @param all the stacks of every environment.
+ */
+export function formatLocations(
+  found: readonly { readonly stack: AssembledStack }[],
+  all: readonly AssembledStack[],
+): string {
+  const environments = Map.groupBy(
+    found.map(({ stack }) => stack),
+    environmentOf,
+  );
+  const alike = Map.groupBy([...environments], ([name, group]) =>
+    regionsText(
+      group,
+      all.filter((stack) => environmentOf(stack) === name),
+    ),
+  );
+  return [...alike]
+    .map(([regions, group]) =>
+      [group.map(([name]) => name).join(' and '), regions].filter((text) => text !== '').join(', '),
+    )
+    .join('; ');
+}
+
+function regionsText(found: readonly AssembledStack[], all: readonly AssembledStack[]): string {
+  const regions = regionsOf(found);
+  const every = regionsOf(all);
+  const serving = regionsOf(all.filter(({ layer }) => layer === SERVING_LAYER));
+  const isEqual = (others: readonly string[]) =>
+    others.length === regions.length && others.every((one) => regions.includes(one));
+  if (every.length === 1) return '';
+  if (isEqual(serving) && serving.length === 2) return 'both regions';
+  return isEqual(every) ? 'all regions' : regions.join(', ');
+}
+
+function regionsOf(stacks: readonly AssembledStack[]): readonly string[] {
+  return [...new Set(stacks.map(({ region }) => region))];
+}
+
+interface StackText {
+  readonly text: string;
+  readonly stack: AssembledStack;
+}
+
+/**
+ * Merges equal texts, also those that differ only by the region's name, which then reads `REGION`.
+ * @returns each text once, with all items that have it.
+ */
+export function mergeSimilar<Item extends StackText>(
+  all: readonly Item[],
+): readonly { text: string; group: readonly Item[] }[] {
+  const byText = [...Map.groupBy(all, ({ text }) => text)].map(([text, group]) => ({ text, group }));
+  const isAlike = ({ group }: { group: readonly Item[] }) => new Set(group.map(({ stack }) => stack.region)).size > 1;
+  const byForm = Map.groupBy(
+    byText.filter((one) => !isAlike(one)),
+    ({ text, group }) => text.replaceAll(group[0]?.stack.region ?? REGION, REGION),
+  );
+  const others = [...byForm].flatMap(([form, group]) =>
+    group.length === 1 ? group : [{ text: form, group: group.flatMap(({ group }) => group) }],
+  );
+  return [...byText.filter(isAlike), ...others];
+}
+
+/** Sorts and joins names, collapsing consecutive ones into a range such as `ring-1 … ring-6`. */
+export function formatNames(names: readonly string[]): string {
+  const sorted = [...new Set(names)].sort((left, right) => left.localeCompare(right, 'en', { numeric: true }));
+  const runs: string[][] = [];
+  for (const name of sorted) {
+    const run = runs.at(-1);
+    if (run !== undefined && isNext(run.at(-1) ?? '', name)) run.push(name);
+    else runs.push([name]);
+  }
+  const texts = runs.flatMap((run) => (run.length < RANGE_LENGTH_MIN ? run : [`${run[0]} … ${run.at(-1)}`]));
+  if (texts.length <= NAMES_MAX) return texts.join(', ');
+  const shown = texts.slice(0, RANGE_LENGTH_MIN);
+  return `${shown.join(', ')} and ${texts.length - shown.length} more`;
+}
+
+function isNext(left: string, right: string): boolean {
+  const [before, after] = [left, right].map((name) => /^(.*?-?)(\d+)$/.exec(name));
+  return before?.[1] !== undefined && before[1] === after?.[1] && Number(before[2]) + 1 === Number(after?.[2]);
+}
+
+/** Returns a resource's display name: its Name tag, name property or logical id, without environment and region. */
+export function nameOfResource(id: string, resource: Resource, { environment, region }: AssembledStack): string {
+  const name = tagOf(resource, 'Name') ?? ownName(resource) ?? id.replace(ID_HASH, '');
+  return name.replace(new RegExp(`^${environment} (${region} )?(/ )?`), '');
+}
+
+function ownName({ Type: type, Properties: properties = {} }: Resource): string | undefined {
+  const kind = type.split('::').at(-1) ?? '';
+  return [...['Name', `${kind}Name`, 'DomainName', 'EmailIdentity'].map((one) => properties[one])]
+    .concat(asObject(properties[kind])[`${kind}Name`] ?? [])
+    .find((value) => typeof value === 'string');
+}
+
+/** `AWS::EC2::Volume` as `EC2 Volume`. */
+export function typeText(type: string): string {
+  return type.split('::').slice(1).join(' ');
+}
+
+/** Formats resource counts by type, most frequent first. */
+export function formatTypeCounts(types: readonly string[]): string {
+  const counted = [...Map.groupBy(types, typeText)].sort(([, left], [, right]) => right.length - left.length);
+  const shown = counted.slice(0, NAMES_MAX).map(([type, group]) => `${group.length} ${type}`);
+  const others = counted.slice(NAMES_MAX).reduce((sum, [, group]) => sum + group.length, 0);
+  return [...shown, ...(others === 0 ? [] : [`${others} more`])].join(', ');
+}

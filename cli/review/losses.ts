@@ -1,0 +1,85 @@
+/** Summarizes the resources that the guard found deleted or replaced, merging similar findings. */
+
+import { type AssembledStack, accountAndRegionOf, isRetained, resourcesByKey, resourcesOf } from '../assembly.ts';
+import { environmentOf } from '../guard/before-after.ts';
+import type { Comparison } from '../guard/compare.ts';
+import { dataLostWith } from '../guard/stateful.ts';
+import { formatLocations, formatNames, formatTypeCounts, nameOfResource, typeText } from './labels.ts';
+
+export interface LossLine {
+  /** For example `EC2 Volume ring-1 … ring-3`. */
+  readonly what: string;
+  readonly where: string;
+  /** For example `is deleted`. */
+  readonly fate: string;
+  readonly because: readonly string[];
+  /** Describes the data that is lost. Undefined for stateless or retained resources. */
+  readonly lost: string | undefined;
+  /** Whether it stays in the account, outside of any stack. */
+  readonly isRetained?: true;
+}
+
+export function lossLines(comparison: Comparison): readonly LossLine[] {
+  const { before, after, changes } = comparison;
+  const all = [...before, ...after];
+  const old = resourcesByKey(before);
+  const stillExists = (name: string) => after.some((stack) => stack.name === name);
+  const found = changes.losses.flatMap((loss) => {
+    const entry = old.get(loss.resource);
+    if (entry === undefined || !stillExists(entry.stack.name)) return [];
+    const { id, resource, stack } = entry;
+    return [{ ...loss, stack, name: nameOfResource(id, resource, stack) }];
+  });
+  const similar = Map.groupBy(found, ({ type, fate, because, lost, isRetained }) =>
+    JSON.stringify(lost === undefined ? [fate] : [fate, type, because, isRetained]),
+  );
+  const lines = [...similar.values()].flatMap((group): readonly LossLine[] => {
+    const [first] = group;
+    if (first === undefined) return [];
+    const { type, fate, because, lost, isRetained } = first;
+    const where = formatLocations(group, all);
+    if (lost === undefined)
+      return [{ what: formatTypeCounts(group.map((one) => one.type)), where, fate, because: [], lost }];
+    const line = { what: `${typeText(type)} ${formatNames(group.map(({ name }) => name))}`, where, fate, because };
+    return [isRetained === true ? { ...line, lost: undefined, isRetained } : { ...line, lost }];
+  });
+  return [
+    ...lines,
+    ...removedStacks(
+      before.filter(({ name }) => !stillExists(name)),
+      all,
+    ),
+    ...abandonedStacks(comparison.abandoned),
+  ];
+}
+
+function abandonedStacks(abandoned: readonly AssembledStack[]): readonly LossLine[] {
+  return [...Map.groupBy(abandoned, environmentOf)].map(([where, group]) => {
+    const types = resourcesOf(group).map(({ resource }) => resource.Type);
+    const stateful = types.filter((type) => dataLostWith(type) !== undefined);
+    return {
+      what: 'all stacks',
+      where,
+      fate: `left in account ${accountAndRegionOf(group).account}`,
+      because: [],
+      lost: stateful.length === 0 ? undefined : `the use of ${formatTypeCounts(stateful)}`,
+    };
+  });
+}
+
+/** Reports stacks that were removed from the app. A deploy does not delete them. */
+function removedStacks(gone: readonly AssembledStack[], all: readonly AssembledStack[]): readonly LossLine[] {
+  return [...Map.groupBy(gone, (stack) => formatLocations([{ stack }], all))].map(([where, group]) => {
+    const deleted = group
+      .flatMap(({ template }) => Object.values(template.Resources))
+      .filter((resource) => !isRetained(resource));
+    const stateful = deleted.map(({ Type: type }) => type).filter((type) => dataLostWith(type) !== undefined);
+    return {
+      what: `${group.length === 1 ? 'stack' : 'stacks'} ${group.map(({ layer, name }) => `\`${layer ?? name}\``).join(', ')}`,
+      where,
+      fate: 'no longer in the app, which leaves it deployed until somebody deletes it',
+      because: [],
+      lost: stateful.length === 0 ? undefined : formatTypeCounts(stateful),
+    };
+  });
+}

@@ -1,0 +1,203 @@
+/** Renders a review as Markdown, for the terminal or a pull request comment. */
+
+import { ACCEPTED_FILE } from '../guard/accepted.ts';
+import { RETAINED_TEXT } from '../guard/changes.ts';
+import { isBlocking } from '../guard/refusal.ts';
+import { costTable } from './cost-table.ts';
+import type { DeployStep } from './deploy-steps.ts';
+import type { InstanceChange } from './instances.ts';
+import type { LossLine } from './losses.ts';
+import type { PermissionChange } from './permissions.ts';
+import type { RefusedLine } from './refused.ts';
+import type { DeployPlan, ProgramChange, Review } from './review.ts';
+import type { SettingChange } from './settings.ts';
+import { valueChange } from './value-change.ts';
+
+/** Lines beyond this limit are collapsed into a `<details>` block. */
+const LINES_MAX = 20;
+const PACKAGES_MAX = 6;
+
+/** Explains how each kind of change reaches the instances. */
+const RENEWALS: Readonly<Record<InstanceChange['renewal'], string>> = {
+  rolled: 'The deploy replaces them a few at a time without reducing capacity.',
+  'one ends first': 'The deploy terminates each instance before it launches the replacement.',
+  'by an operator':
+    'A deploy never restarts a Cassandra node: the change takes effect when an operator runs the `picl-idp ring` command below.',
+  'raised by an operator': 'Start them with the `picl-idp` command below.',
+  'next start': 'Running instances are unaffected; the change applies to the next launch.',
+  'none needed': '',
+};
+
+export function reviewMarkdown(review: Review): string {
+  const { conditions, others, settings, costs, deploy } = review;
+  const sections: readonly (readonly [string, readonly string[]])[] = [
+    ['Rejected by AWS', review.refused.filter((one) => !isBreaking(one)).flatMap(refusedTexts)],
+    ['Breaking changes', review.refused.filter(isBreaking).flatMap(refusedTexts)],
+    ['May fail', conditions.map(({ what, where }) => `- ${where}: ${what}`)],
+    ['Lost or replaced', review.losses.map(lossText)],
+    ['Instances', [...programTexts(review.programs), ...review.machines.map(instanceText)]],
+    ['Instance settings', collapseOverflow(settings.map(settingText))],
+    ['Network access', diffBlock(review.connections.map(connectionText))],
+    ['IAM permissions', diffBlock(review.permissions.map(permissionText))],
+    ['Also changed', collapseOverflow(others.map(({ what, change, where }) => `- ${what} (${where}): ${change}`))],
+    ['Monthly cost', costTable(costs)],
+    ['How to deploy it', deployTexts(deploy)],
+  ];
+  return [
+    '# What this change does',
+    '',
+    verdict(review),
+    ...(review.neverDeployed.length === 0
+      ? []
+      : [
+          '',
+          `**Described as new: ${review.neverDeployed.join(', ')}.** \`${ACCEPTED_FILE}\` says that they were never deployed.`,
+        ]),
+    ...review.unread.flatMap(({ environment, reason }) => [
+      '',
+      `Could not compare the instances, settings, network access and permissions of ${environment}: ${reason}.`,
+    ]),
+    ...sections.flatMap(([title, lines]) => (lines.length === 0 ? [] : ['', `## ${title}`, '', ...lines])),
+    '',
+  ].join('\n');
+}
+
+/** Returns the one-line summary at the top of the review. */
+function verdict({ isOfTemplates, base, refused, losses, deploy, programs }: Review): string {
+  const compared = `Compared with \`${base.slice(0, 12)}\`.`;
+  if (!isOfTemplates && programs !== undefined)
+    return `The application code changes, but no template does. ${compared}`;
+  if (!isOfTemplates)
+    return `No template changes${deploy.length === 0 ? '' : ', but an operator command is needed'}. ${compared}`;
+  const stopped = deploy.filter(({ isRefused }) => isRefused).map(({ environment }) => environment);
+  const isLossless = losses.every(({ lost }) => lost === undefined);
+  const onlyBreaks = refused.filter(isBlocking).every(isBreaking);
+  const where = `be deployed to ${stopped.join(' and ')}`;
+  const blockedText = onlyBreaks
+    ? `**This must not ${where}: it is a breaking change.**`
+    : `**This cannot ${where}: AWS will reject it.**`;
+  const ordered = refused.filter(({ commands }) => commands !== undefined);
+  const unless = `**${ordered.every(isBreaking) ? 'This is a breaking change' : 'AWS will reject this change'} unless you follow the steps below.**`;
+  return [
+    ...(stopped.length > 0 ? [blockedText] : ordered.length > 0 ? [unless] : []),
+    ...(refused.some(({ isAccepted }) => isAccepted)
+      ? [`**\`${ACCEPTED_FILE}\` accepts changes that the guard would reject.**`]
+      : []),
+    isLossless ? 'Nothing is permanently lost.' : '**Stateful resources are permanently lost.**',
+    compared,
+  ].join(' ');
+}
+
+/** Whether AWS would apply the change even though it breaks the system. */
+function isBreaking({ isBreaking: breaks }: RefusedLine): boolean {
+  return breaks === true;
+}
+
+function refusedTexts({ subject, where, what, why, way, commands, isAccepted }: RefusedLine): readonly string[] {
+  const remedy = isAccepted === true ? ['Accepted.'] : way;
+  const steps = commands === undefined ? remedy : ['The steps below avoid this.'];
+  const [only = ''] = steps;
+  const line = `- **${subject}** (${where}): ${what}. ${why}`;
+  return steps.length === 1 ? [`${line} ${only}`] : [line, ...steps.map((step, index) => `  ${index + 1}. ${step}`)];
+}
+
+function lossText({ what, where, fate: sentence, because, lost, isRetained }: LossLine): string {
+  const fate = sentence.replace(/^is /, '');
+  const reason = because.length === 0 ? '' : `, because of ${because.join(', ')}`;
+  if (isRetained === true) return `- **${what}** (${where}): ${fate}${reason}. ${RETAINED_TEXT}`;
+  if (lost === undefined) return `- ${what} (${where}): ${fate}${reason}. Nothing is lost.`;
+  return `- **${what}** (${where}): ${fate}${reason}. Lost: ${lost}.`;
+}
+
+function programTexts(programs: ProgramChange | undefined): readonly string[] {
+  if (programs === undefined) return [];
+  const { baked, unbaked, recorded } = programs;
+  const names = (all: readonly string[]) => all.join(' and ');
+  return [
+    changedPrograms(programs),
+    ...(baked.length === 0 ? [] : [`  - ${names(baked)}: the deploy bakes new images and replaces the instances.`]),
+    ...unbaked.map((name) => `  - ${name}: images are not baked yet; the bake will include this change.`),
+    ...recorded.map(recordedText),
+  ];
+}
+
+function changedPrograms({ files, packages }: ProgramChange): string {
+  const count = (amount: number, what: string) =>
+    amount === 0 ? [] : [`${amount} ${amount === 1 ? what : `${what}s`}`];
+  const changed = [...count(files, 'file'), ...count(packages.length, 'package')];
+  if (changed.length === 0) return '- The image build steps changed.';
+  const shown = packages.slice(0, PACKAGES_MAX).join(', ');
+  const named = packages.length === 0 ? '' : `: ${shown}${packages.length > PACKAGES_MAX ? ' and others' : ''}`;
+  return `- ${changed.join(' and ')} of the application changed${named}.`;
+}
+
+function recordedText({ environment, needsBake, release, commitsAhead }: ProgramChange['recorded'][number]): string {
+  if (!needsBake) return `  - ${environment}: the newest recorded images have this change.`;
+  const ahead =
+    commitsAhead === undefined || commitsAhead === 0
+      ? 'newer'
+      : `${commitsAhead} ${commitsAhead === 1 ? 'commit' : 'commits'} ahead`;
+  const runs = release === undefined ? 'keeps its recorded images' : `runs ${release}, and these sources are ${ahead}`;
+  return `  - ${environment} ${runs}: the next bake includes the changes.`;
+}
+
+function instanceText({ machines, where, changes, renewal }: InstanceChange): string {
+  return `- **${machines}** (${where}): ${changes.join(', ')}. ${RENEWALS[renewal]}`.trimEnd();
+}
+
+function settingText({ of, setting, from, to, machines, where, warning }: SettingChange): string {
+  const place = machines === undefined ? where : `${machines}; ${where}`;
+  return `- ${of}: ${setting} ${valueChange(from, to)} (${place})${warning === undefined ? '' : `: **${warning}**`}`;
+}
+
+function connectionText({ change, from, to, port, why, where }: Review['connections'][number]): string {
+  return `${sign(change)} ${from} -> ${to}, port ${port}: ${why} (${where})`;
+}
+
+function permissionText({ change, who, rule, actions, resources, conditions, where }: PermissionChange): string {
+  const what = actions.length === 0 ? '' : ` ${actions.join(', ')} on ${resources.join(', ')}`;
+  return `${sign(change)} ${who} ${rule}${what}${conditions === '' ? '' : ` if ${conditions}`} (${where})`;
+}
+
+function sign(change: 'added' | 'removed'): string {
+  return change === 'added' ? '+' : '-';
+}
+
+/** Wraps lines that start with + or - in a `diff` block, which GitHub highlights. */
+function diffBlock(lines: readonly string[]): readonly string[] {
+  return lines.length === 0 ? [] : collapseOverflow(lines, (some) => ['```diff', ...some, '```']);
+}
+
+function collapseOverflow(lines: readonly string[], block = (some: readonly string[]) => some): readonly string[] {
+  if (lines.length <= LINES_MAX) return block(lines);
+  const rest = lines.slice(LINES_MAX);
+  const summary = `<details><summary>${rest.length} more</summary>`;
+  return [...block(lines.slice(0, LINES_MAX)), '', summary, '', ...block(rest), '', '</details>'];
+}
+
+function deployTexts(plans: readonly DeployPlan[]): readonly string[] {
+  return plans.flatMap((plan, index) => [...(index === 0 ? [] : ['']), ...planTexts(plan, plans.length > 1)]);
+}
+
+function planTexts({ environment, isRefused, steps }: DeployPlan, isOneOfMany: boolean): readonly string[] {
+  const isDone = steps.length === 0;
+  const refused = `Fix the changes that cannot be deployed, then run \`npm run review\` again.${isDone ? '' : ' The remaining changes deploy as follows:'}`;
+  const paragraphs = [
+    ...(isOneOfMany ? [[`### ${environment}`]] : []),
+    ...(isRefused ? [[refused]] : []),
+    ...(isDone ? [] : [['```sh', ...withContactHint(steps.flatMap(stepLines)), '```']]),
+  ];
+  return paragraphs.flatMap((lines, index) => (index === 0 ? lines : ['', ...lines]));
+}
+
+/** Adds a `--contact` hint, because Cassandra's default DNS name resolves only inside the VPC. */
+function withContactHint(lines: readonly string[]): readonly string[] {
+  const first = lines.findIndex((line) => /^npx picl-idp (cluster|ring) /.test(line));
+  const hint =
+    '# outside the VPC, forward a port and add --contact 127.0.0.1:9042 to cluster and ring commands (docs/ring-operation.md)';
+  return first === -1 ? lines : lines.toSpliced(first, 0, hint);
+}
+
+function stepLines({ commands, afterwards }: DeployStep): readonly string[] {
+  return afterwards === undefined ? commands : [...commands, `# ${afterwards}`];
+}

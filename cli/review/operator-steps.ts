@@ -1,0 +1,111 @@
+/** The `picl-idp` commands that a change needs besides its deploy. */
+
+import { isDeepStrictEqual } from 'node:util';
+import { type AssembledStack, keyOf, resourcesByKey, resourcesOf } from '../assembly.ts';
+import { majorsOf } from '../cassandra/cluster/major-version.ts';
+import { type BeforeAfter, environmentOf } from '../guard/before-after.ts';
+import { cassandraNodesIn, diffCassandraNodes, replicasAdded, type TemplateNode } from '../guard/cassandra-nodes.ts';
+import type { DeployContext, DeployStep } from './deploy-steps.ts';
+import { imageOf, isFirstBake } from './images.ts';
+import { formatNames } from './labels.ts';
+
+const SECRET = 'AWS::SecretsManager::Secret';
+const SEARCH_DOMAIN = 'AWS::OpenSearchService::Domain';
+
+/** @param times the stacks of one environment, as in the functions below. */
+export function secretSteps(name: string, { before, after }: BeforeAfter): readonly DeployStep[] {
+  const known = resourcesByKey(before, SECRET);
+  const declaring = after.filter(({ layer }) => layer === 'secrets');
+  if (resourcesOf(declaring, SECRET).every((place) => known.has(keyOf(place)))) return [];
+  const commands = [`npx cdk deploy '${name}-*-secrets'`, `npx picl-idp keys init ${name}`];
+  return [{ commands, afterwards: 'new secrets have values now, which instances need when they start' }];
+}
+
+export function migrationSteps(name: string, migrations: readonly string[]): readonly DeployStep[] {
+  if (migrations.length === 0) return [];
+  const commands = [`npx picl-idp cluster migrate ${name}`];
+  return [{ commands, afterwards: `the new services refuse a schema without ${migrations.join(' and ')}` }];
+}
+
+/** Runs before the deploy, which would terminate the node's instance. */
+export function ringRemoveSteps(name: string, stackSets: BeforeAfter, base: string): readonly DeployStep[] {
+  const { removed } = diffCassandraNodes(stackSets);
+  const [only] = removed;
+  if (only === undefined) return [];
+  if (removed.length > 1) {
+    const afterwards = `${namesOf(removed)} must have left the cluster by now: docs/ring-operation.md, "ring remove"`;
+    return [{ commands: [], afterwards }];
+  }
+  const commands = atCommit(base, [`npx picl-idp ring remove ${name} --node ${only.name}`]);
+  return [{ commands, afterwards: `${only.name} has left the cluster; only the base commit still plans it` }];
+}
+
+/** Commands that need the sources of an older commit. */
+export function atCommit(commit: string, commands: readonly string[]): readonly string[] {
+  return [`git switch --detach ${commit.slice(0, 12)}`, ...commands, 'git switch -'];
+}
+
+/** Uses `cluster init` only for a new cluster, because it rejects empty nodes once a cluster has accounts. */
+export function ringJoinSteps(name: string, stackSets: BeforeAfter): readonly DeployStep[] {
+  const { added, kept } = diffCassandraNodes(stackSets);
+  const firstBaked = kept.filter(({ old, now }) => isFirstBake(imageOf(old.launch), imageOf(now.launch)));
+  const joining = [...added, ...firstBaked.map(({ now }) => now)];
+  if (joining.length > 0 && joining.length === cassandraNodesIn(stackSets.after).length)
+    return [{ commands: [`npx picl-idp cluster init ${name}`], afterwards: `this starts ${namesOf(joining)}` }];
+  if (joining.length === 0 && !kept.some((pair) => replicasAdded(pair) > 0)) return [];
+  const afterwards =
+    joining.length === 0 ? 'this adds the planned replicas' : `this streams data to ${namesOf(joining)}, one at a time`;
+  return [{ commands: [`npx picl-idp ring add ${name}`], afterwards }];
+}
+
+/** A deploy never restarts a Cassandra node. Runs after `ring add`, since a roll needs all planned nodes healthy. */
+export function ringRestartSteps(name: string, stackSets: BeforeAfter, parts: DeployContext): readonly DeployStep[] {
+  const { isBaked, sources } = parts;
+  const waiting = diffCassandraNodes(stackSets)
+    .kept.filter(({ old, now }) => !isFirstBake(imageOf(old.launch), imageOf(now.launch)))
+    .filter(({ old, now }) => isBaked || !isDeepStrictEqual(launchDataOf(old), launchDataOf(now)));
+  if (waiting.length === 0) return [];
+  const isUpgrade = waiting.some(({ old, now }) => {
+    const releases = [sources.releases.before(imageOf(old.launch)), sources.releases.after(imageOf(now.launch))];
+    return majorsOf(releases.flatMap(({ cassandraVersion }) => cassandraVersion ?? [])).length > 1;
+  });
+  const names = namesOf(waiting.map(({ now }) => now));
+  const commands = [`npx picl-idp ring ${isUpgrade ? 'upgrade' : 'roll'} ${name}`];
+  return [{ commands, afterwards: `this replaces the instances of ${names}, one at a time` }];
+}
+
+function launchDataOf({ launch }: TemplateNode): unknown {
+  return launch?.resource.Properties?.['LaunchTemplateData'];
+}
+
+function namesOf(nodes: readonly TemplateNode[]): string {
+  return formatNames(nodes.map(({ name }) => name));
+}
+
+/** Whether `logs init` must apply a change that the templates do not show. */
+export function hasLogSearchChange(after: readonly AssembledStack[], sources: DeployContext['sources']): boolean {
+  const [domain] = resourcesOf(after, SEARCH_DOMAIN);
+  if (domain === undefined) return false;
+  const name = environmentOf(domain.stack);
+  const { before, after: now } = sources.operatorSettings;
+  return sources.isLogSchemaChanged || (before !== undefined && !isDeepStrictEqual(before[name], now[name]));
+}
+
+/** `logs init` is idempotent, so it is also named when the base commit does not record its settings. */
+export function logsSteps(
+  name: string,
+  stackSets: BeforeAfter,
+  { comparison, sources }: DeployContext,
+): readonly DeployStep[] {
+  const domains = resourcesOf(stackSets.after, SEARCH_DOMAIN).map(keyOf);
+  if (domains.length === 0) return [];
+  const known = resourcesByKey(stackSets.before, SEARCH_DOMAIN);
+  const isNew = (key: string) => !known.has(key) || comparison.changes.losses.some(({ resource }) => resource === key);
+  const isUnknown = sources.operatorSettings.before === undefined;
+  return domains.some(isNew) || isUnknown || hasLogSearchChange(stackSets.after, sources) ? [logsInitStep(name)] : [];
+}
+
+export function logsInitStep(name: string): DeployStep {
+  const afterwards = 'OpenSearch gets its retention policy, index template and dashboard only from this command';
+  return { commands: [`npx picl-idp logs init ${name}`], afterwards };
+}

@@ -1,0 +1,146 @@
+/** Reports the changes to stacks, template sections and resources that no other review section covers. */
+
+import {
+  type AssembledStack,
+  asObject,
+  keyOf,
+  type Properties,
+  type Resource,
+  resourcesByKey,
+  resourcesOf,
+  type TemplateValue,
+} from '../assembly.ts';
+import { pairsOf } from '../guard/before-after.ts';
+import type { Comparison } from '../guard/compare.ts';
+import { type Difference, differences } from './differences.ts';
+import type { ReviewedEnvironment } from './environments.ts';
+import { unexplainedProperties } from './explained.ts';
+import { formatLocations, formatNames, formatTypeCounts, mergeSimilar, nameOfResource, typeText } from './labels.ts';
+
+export interface OtherChange {
+  /** For example `EC2 Volume ring-1 … ring-3`. */
+  readonly what: string;
+  /** For example `Size 200 -> 400`. */
+  readonly change: string;
+  readonly where: string;
+}
+
+interface LocatedDifference extends Difference {
+  /** For example `EC2 Volume`, or `stack`. */
+  readonly type: string;
+  readonly name: string;
+  readonly stack: AssembledStack;
+}
+
+/** Lines about the same property or tag are merged if there are more than this many. */
+const MERGE_THRESHOLD = 3;
+/** Sections of a template whose entries are listed by name. */
+const NAMED_SECTIONS = ['Outputs', 'Parameters', 'Conditions', 'Rules', 'Mappings'];
+
+export function otherChanges(
+  comparison: Comparison,
+  environments: readonly ReviewedEnvironment[],
+): readonly OtherChange[] {
+  const all = [...comparison.before, ...comparison.after];
+  const found = changedProperties(comparison, environments);
+  const byTag = Map.groupBy(
+    found.filter(({ path }) => path.startsWith('Tags.')),
+    ({ path, values }) => `${path} ${values}`,
+  );
+  const widespread = [...byTag].filter(([, group]) => new Set(group.map(({ type }) => type)).size > MERGE_THRESHOLD);
+  const merged = new Set(widespread.flatMap(([, group]) => group));
+  return [
+    ...linesOf(changedStacks(comparison), all),
+    ...widespread.map(([change, group]) => ({
+      what: `${group.length} resources`,
+      change,
+      where: formatLocations(group, all),
+    })),
+    ...newResources(comparison),
+    ...linesOf(
+      found.filter((one) => !merged.has(one)),
+      all,
+    ),
+  ];
+}
+
+function linesOf(found: readonly LocatedDifference[], all: readonly AssembledStack[]): readonly OtherChange[] {
+  return [...Map.groupBy(found, ({ type, path }) => `${type} ${path}`).values()].flatMap((own) => {
+    const [first] = own;
+    if (first === undefined) return [];
+    const similar = mergeSimilar(own.map((one) => ({ ...one, text: one.values })));
+    return (similar.length > MERGE_THRESHOLD ? [{ text: 'changes', group: own }] : similar).map(({ text, group }) => ({
+      what: `${first.type} ${formatNames(group.map(({ name }) => name))}`,
+      change: `${first.path} ${text}`.trim(),
+      where: formatLocations(group, all),
+    }));
+  });
+}
+
+function newResources({ before, after }: Comparison): readonly OtherChange[] {
+  const old = resourcesByKey(before);
+  const found = resourcesOf(after).filter((entry) => !old.has(keyOf(entry)));
+  const byRegion = Map.groupBy(found, ({ stack }) => `${stack.environment} ${stack.region}`);
+  const counted = [...byRegion.values()].map((group) => ({
+    text: formatTypeCounts(group.map(({ resource }) => resource.Type)),
+    group,
+  }));
+  return [...Map.groupBy(counted, ({ text }) => text)].map(([what, similar]) => ({
+    what,
+    change: 'new',
+    where: formatLocations(
+      similar.flatMap(({ group }) => group),
+      [...before, ...after],
+    ),
+  }));
+}
+
+/** Compares stack settings and all template sections except `Resources`. */
+function changedStacks({ before, after }: Comparison): readonly LocatedDifference[] {
+  return after.flatMap((stack) => {
+    const former = before.find(({ name }) => name === stack.name);
+    if (former === undefined) return [];
+    const [old, now] = [stackFields(former), stackFields(stack)];
+    const name = `\`${stack.layer ?? stack.name}\``;
+    return Object.keys({ ...old, ...now }).flatMap((section): readonly LocatedDifference[] => {
+      if (!NAMED_SECTIONS.includes(section))
+        return differences(old[section], now[section], section).map((one) => ({ ...one, type: 'stack', name, stack }));
+      const [from, to] = [asObject(old[section]), asObject(now[section])];
+      return Object.keys({ ...from, ...to }).flatMap((entry) =>
+        differences(from[entry], to[entry]).map((one) => ({ ...one, type: section, name: entry, stack })),
+      );
+    });
+  });
+}
+
+function stackFields({ tags, terminationProtection, executionRoleArn, template }: AssembledStack): Properties {
+  const { Resources: _, ...sections } = template;
+  return {
+    Tags: tags,
+    TerminationProtection: terminationProtection,
+    ExecutionRole: executionRoleArn ?? 'none',
+    ...(sections as Properties),
+  };
+}
+
+function changedProperties(
+  comparison: Comparison,
+  environments: readonly ReviewedEnvironment[],
+): readonly LocatedDifference[] {
+  const unexplained = unexplainedProperties(environments);
+  return pairsOf(comparison).flatMap((pair) => {
+    const { id, former, resource, stack } = pair;
+    const [old, now] = unexplained(pair);
+    return [...differences(old, now), ...differences(attributesOf(former), attributesOf(resource))].map((one) => ({
+      ...one,
+      type: typeText(resource.Type),
+      name: nameOfResource(id, resource, stack).replaceAll(stack.region, 'REGION'),
+      stack,
+    }));
+  });
+}
+
+/** Returns the resource attributes, such as `DeletionPolicy`, `UpdatePolicy` and `DependsOn`. */
+function attributesOf({ Properties: _, ...attributes }: Resource): TemplateValue {
+  return attributes as Properties;
+}

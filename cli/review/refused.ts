@@ -1,0 +1,52 @@
+/** Summarizes rejected and breaking changes, merging similar findings. */
+
+import { resourcesByKey } from '../assembly.ts';
+import { environmentOf, filterByEnvironment } from '../guard/before-after.ts';
+import type { Comparison } from '../guard/compare.ts';
+import type { Refusal } from '../guard/refusal.ts';
+import { formatLocations, formatNames, nameOfResource, typeText } from './labels.ts';
+
+export interface RefusedLine extends Omit<Refusal, 'resource'> {
+  /** For example `EC2 Volume ring-1 … ring-6`. */
+  readonly subject: string;
+  readonly where: string;
+  /** The resource keys, as the guard prints them. */
+  readonly resources: readonly string[];
+}
+
+export function refusedLines({ before, after, abandoned, refusals }: Comparison): readonly RefusedLine[] {
+  const entries = new Map([...resourcesByKey(before), ...resourcesByKey(after)]);
+  const found = refusals.flatMap((refusal) => {
+    const entry = entries.get(refusal.resource);
+    if (entry !== undefined) {
+      const { id, resource, stack } = entry;
+      return [{ refusal, stack, kind: typeText(resource.Type), name: nameOfResource(id, resource, stack) }];
+    }
+    const stack = [...after, ...abandoned].find(({ name }) => name === refusal.resource);
+    return stack === undefined ? [] : [{ refusal, stack, kind: 'stack', name: `\`${stack.layer ?? stack.name}\`` }];
+  });
+  const similar = Map.groupBy(found, ({ kind, refusal: { what, why, way, isAccepted } }) =>
+    JSON.stringify([kind, what, why, way, isAccepted]),
+  );
+  return [...similar.values()].flatMap((group) => {
+    const [first] = group;
+    if (first === undefined) return [];
+    const { resource: _, commands, ...rest } = first.refusal;
+    return [
+      {
+        ...rest,
+        subject: `${first.kind} ${formatNames(group.map(({ name }) => name))}`,
+        where: formatLocations(group, [...before, ...after]),
+        resources: group.map(({ refusal }) => refusal.resource),
+        ...(commands === undefined ? {} : { commands: group.flatMap(({ refusal }) => refusal.commands ?? []) }),
+      },
+    ];
+  });
+}
+
+/** Returns the findings for one environment's stacks. */
+export function refusalsIn(name: string, comparison: Comparison): readonly Refusal[] {
+  const { before, after } = filterByEnvironment(comparison, name);
+  const own = [...before, ...after, ...comparison.abandoned.filter((stack) => environmentOf(stack) === name)];
+  return comparison.refusals.filter(({ resource }) => own.some((stack) => stack.name === resource.split('/')[0]));
+}

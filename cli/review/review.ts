@@ -1,0 +1,172 @@
+/** Assembles the review of an infrastructure change from its sections. */
+
+import { isDeepStrictEqual } from 'node:util';
+import { type BeforeAfter, environmentOf, filterByEnvironment, pairsOf, RELEASES } from '../guard/before-after.ts';
+import type { Comparison } from '../guard/compare.ts';
+import { isBlocking } from '../guard/refusal.ts';
+import type { ReleaseLag } from '../images/release-lag.ts';
+import { type Condition, conditionsOf } from './conditions.ts';
+import { type ConnectionChange, connectionChanges } from './connections.ts';
+import { type CostChange, costChanges } from './costs.ts';
+import { type DeployStep, deploySteps } from './deploy-steps.ts';
+import { differences } from './differences.ts';
+import { type ReviewedEnvironment, reviewedEnvironments } from './environments.ts';
+import { imagesIn, needsBake } from './images.ts';
+import { type InstanceChange, instanceChanges } from './instances.ts';
+import { type LossLine, lossLines } from './losses.ts';
+import { hasLogSearchChange } from './operator-steps.ts';
+import { type OtherChange, otherChanges } from './others.ts';
+import { type PermissionChange, permissionChanges } from './permissions.ts';
+import { pinSteps, REBAKE_STEP } from './recorded-images.ts';
+import { type RefusedLine, refusalsIn, refusedLines } from './refused.ts';
+import { newMigrations } from './releases.ts';
+import { type SettingChange, settingChanges } from './settings.ts';
+import { withoutRepeatedSetup } from './setup-steps.ts';
+import type { ProgramChanges, SourceChanges } from './sources.ts';
+import { withoutRefused } from './without-refused.ts';
+
+/** How changed application code reaches each environment. */
+export interface ProgramChange extends ProgramChanges {
+  /** Environments whose deploy bakes new images. */
+  readonly baked: readonly string[];
+  /** Environments without images. Their first bake includes the changes. */
+  readonly unbaked: readonly string[];
+  /** Environments that run recorded images. `needsBake` is false once those images include the changes. */
+  readonly recorded: readonly ({ readonly environment: string; readonly needsBake: boolean } & Partial<ReleaseLag>)[];
+}
+
+export interface DeployPlan {
+  readonly environment: string;
+  /** Whether the change must be revised, because it is rejected in any deploy order. */
+  readonly isRefused: boolean;
+  /** Steps for the deployable part of the change. Empty if that part cannot be determined. */
+  readonly steps: readonly DeployStep[];
+}
+
+export interface Review {
+  /** Whether any stack changed, as opposed to only application code. */
+  readonly isOfTemplates: boolean;
+  /** The base commit. */
+  readonly base: string;
+  /** Environments that the change declares never deployed, and that are therefore described as new. */
+  readonly neverDeployed: readonly string[];
+  readonly refused: readonly RefusedLine[];
+  readonly conditions: readonly Condition[];
+  readonly losses: readonly LossLine[];
+  readonly machines: readonly InstanceChange[];
+  readonly programs: ProgramChange | undefined;
+  readonly settings: readonly SettingChange[];
+  readonly connections: readonly ConnectionChange[];
+  readonly permissions: readonly PermissionChange[];
+  readonly others: readonly OtherChange[];
+  readonly costs: readonly CostChange[];
+  readonly deploy: readonly DeployPlan[];
+  /** Environments whose base templates could not be parsed, so that some sections are incomplete. */
+  readonly unread: readonly { readonly environment: string; readonly reason: string }[];
+}
+
+/** @param comparison the comparison against the commit `base`. */
+export function reviewChange(base: string, comparison: Comparison, sources: SourceChanges): Review {
+  // All other sections describe the change without its rejected parts.
+  const rest = withoutRefused(comparison);
+  const deployable = rest ?? comparison;
+  const all = [...deployable.before, ...deployable.after];
+  const programs = programChange(comparison, sources);
+  const changed = comparison.changes.stacks.map(({ stack }) => stack);
+  // Changed code may have new defaults, even if no template changes.
+  const seen = programs === undefined ? changed : all.map(({ name }) => name);
+  const environments = reviewedEnvironments(deployable, seen, sources.releases);
+  const baked = programs?.baked ?? [];
+  const deployed = all.filter(({ name }) => changed.includes(name)).map(environmentOf);
+  const machines = instanceChanges(environments, all);
+  const withOpenSearchChanges = environmentNames(deployable).filter((name) =>
+    hasLogSearchChange(filterByEnvironment(deployable, name).after, sources),
+  );
+  const waiting = (programs?.recorded ?? []).filter(({ needsBake }) => needsBake).map(({ environment }) => environment);
+  // Release stacks come first, because environments may need the images that they bake.
+  const names = new Set([
+    ...deployed.filter((name) => name === RELEASES),
+    ...deployed,
+    ...baked,
+    ...waiting,
+    ...withOpenSearchChanges,
+  ]);
+  const plans = [...names].map((name): DeployPlan => {
+    const isRefused = refusalsIn(name, comparison).some(isBlocking);
+    const isKnown = !isRefused || rest !== undefined;
+    const migrations = newMigrations(filterByEnvironment(deployable, name), sources.releases);
+    const context = { comparison: deployable, machines, sources, isBaked: baked.includes(name), migrations, base };
+    const steps = waiting.includes(name)
+      ? [REBAKE_STEP, ...deploySteps(name, context)]
+      : [...deploySteps(name, context), ...pinSteps(sources.recorded.get(name))];
+    return { environment: name, isRefused, steps: isKnown ? steps : [] };
+  });
+  return {
+    isOfTemplates: changed.length > 0,
+    base,
+    neverDeployed: comparison.accepted.neverDeployed,
+    refused: refusedLines(comparison),
+    conditions: conditionsOf(deployable, environments),
+    losses: lossLines(deployable),
+    machines,
+    programs,
+    settings: settingChanges(environments, all),
+    connections: connectionChanges(environments),
+    permissions: permissionChanges(environments, all),
+    others: [...operatorSettingChanges(sources), ...otherChanges(deployable, environments)],
+    costs: costChanges(environments),
+    deploy: withoutRepeatedSetup(plans),
+    unread: environments.flatMap(parseFailures),
+  };
+}
+
+function environmentNames({ after }: BeforeAfter): readonly string[] {
+  return [...new Set(after.flatMap(({ environment }) => environment ?? []))];
+}
+
+function operatorSettingChanges({ operatorSettings: { before, after } }: SourceChanges): readonly OtherChange[] {
+  return Object.entries(after).flatMap(([where, settings]) =>
+    differences(before?.[where] ?? settings, settings).map(({ path, values }) => ({
+      what: 'OpenSearch, by `logs init`',
+      change: `${path} ${values}`,
+      where,
+    })),
+  );
+}
+
+function parseFailures({ name, unread }: ReviewedEnvironment): Review['unread'] {
+  return unread === undefined ? [] : [{ environment: name, reason: unread }];
+}
+
+/**
+ * Whether an image's build steps or parent image changed. Compares contents, because snapshots mask the hashes in
+ * names.
+ */
+function hasRecipeChanges(stackSets: BeforeAfter): boolean {
+  return pairsOf(stackSets, 'AWS::ImageBuilder::Component', 'AWS::ImageBuilder::ImageRecipe').some(({ old, now }) =>
+    ['Data', 'ParentImage', 'Components', 'BlockDeviceMappings'].some((one) => !isDeepStrictEqual(old[one], now[one])),
+  );
+}
+
+function programChange(comparison: Comparison, { programs, lags, recorded }: SourceChanges): ProgramChange | undefined {
+  const stacksOf = (name: string) => filterByEnvironment(comparison, name).after;
+  const isRecorded = (name: string) => imagesIn(stacksOf(name)).some((image) => image.startsWith('ami-'));
+  const hasChangedRecipes = (name: string) =>
+    hasRecipeChanges(filterByEnvironment(comparison, isRecorded(name) ? RELEASES : name));
+  const hasChangedCode = programs.files + programs.packages.length > 0;
+  const affected = environmentNames(comparison).filter((name) => hasChangedCode || hasChangedRecipes(name));
+  if (affected.length === 0) return undefined;
+  const unbaked = affected.filter((name) => needsBake(stacksOf(name)));
+  return {
+    ...programs,
+    baked: affected.filter((name) => !isRecorded(name)),
+    unbaked,
+    recorded: affected
+      .filter((name) => isRecorded(name) && !unbaked.includes(name))
+      .map((environment) => ({
+        environment,
+        needsBake: recorded.get(environment)?.isCurrent === false,
+        ...lags.get(environment),
+      })),
+  };
+}

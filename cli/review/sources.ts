@@ -1,0 +1,87 @@
+/** Finds changes to the application code, which templates show only as a hash. */
+
+import { isDeepStrictEqual } from 'node:util';
+import { type Environments, loadEnvironments } from '../../regions/environments.ts';
+import { changedFiles } from '../git.ts';
+import { type OperatorSettings, operatorSettingsOf } from '../guard/operator-settings.ts';
+import { type ReleaseLag, releaseLag } from '../images/release-lag.ts';
+import { type ReleaseInputs, readReleaseInputs, readReleaseInputsAt } from '../release/inputs.ts';
+import { type RecordedState, readRecordedStates } from './recorded-images.ts';
+import { type ReleasesBeforeAfter, releasesAt, releasesNow } from './releases.ts';
+
+export interface SourceChanges {
+  /** Changes to the files and packages that are bundled into a release. */
+  readonly programs: ProgramChanges;
+  /** The settings and migrations that each release expects. */
+  readonly releases: ReleasesBeforeAfter;
+  /** Whether the CloudFormation execution policy changed. */
+  readonly isDeployPolicyChanged: boolean;
+  /** Whether the index template, retention policy or dashboard that `logs init` writes has changed. */
+  readonly isLogSchemaChanged: boolean;
+  /** `before` is undefined for a commit that does not record them. */
+  readonly operatorSettings: { readonly before: OperatorSettings | undefined; readonly after: OperatorSettings };
+  /**
+   * How far the working tree is ahead of the recorded images, by environment. Omits environments that bake during
+   * deploys.
+   */
+  readonly lags: ReadonlyMap<string, ReleaseLag>;
+  /** The state of each environment that uses recorded images. */
+  readonly recorded: ReadonlyMap<string, RecordedState>;
+}
+
+export interface ProgramChanges {
+  /** How many files differ. */
+  readonly files: number;
+  /** For example `fastify 5.6.1 -> 5.6.2`. */
+  readonly packages: readonly string[];
+}
+
+const LOG_SCHEMA_FILES = [
+  'app/platform/log-fields.ts',
+  ...['retention', 'saved-objects', 'template', 'views'].map((name) => `cli/logs/${name}.ts`),
+];
+
+/** @param base the base commit. @param recorded the operator settings in that commit's snapshots. */
+export function readSourceChanges(base: string, recorded: OperatorSettings | undefined, folder: string): SourceChanges {
+  const environments = loadEnvironments();
+  return {
+    programs: programChanges(readReleaseInputsAt(base, folder), readReleaseInputs(folder)),
+    releases: { before: releasesAt(base, folder), after: releasesNow(folder) },
+    isDeployPolicyChanged: changedFiles(folder, base, ['docs/deploy-policy.json']).length > 0,
+    isLogSchemaChanged: changedFiles(folder, base, LOG_SCHEMA_FILES).length > 0,
+    operatorSettings: { before: recorded, after: operatorSettingsOf(environments.environments) },
+    lags: readLags(environments, folder),
+    recorded: readRecordedStates(environments, folder),
+  };
+}
+
+/** Compares release inputs. Development-only files and packages do not count. */
+export function programChanges(before: ReleaseInputs, after: ReleaseInputs): ProgramChanges {
+  const paths = new Set([...before.files.keys(), ...after.files.keys()]);
+  const changed = [...paths].filter((path) => !isDeepStrictEqual(before.files.get(path), after.files.get(path)));
+  const packages = packageChanges(before.packages, after.packages);
+  // Do not count `package.json` again if it changed together with a package.
+  const isManifestChanged = packages.length === 0 && !isDeepStrictEqual(before.manifest, after.manifest);
+  return { files: changed.length + (isManifestChanged ? 1 : 0), packages };
+}
+
+function packageChanges(before: ReleaseInputs['packages'], after: ReleaseInputs['packages']): readonly string[] {
+  const [old = new Map(), now = new Map()] = [before, after].map(
+    (all) => new Map(all.map(([path, ...pinned]) => [path, pinned] as const)),
+  );
+  return [...new Set([...old.keys(), ...now.keys()])]
+    .filter((path) => !isDeepStrictEqual(old.get(path), now.get(path)))
+    .map((path) => {
+      const [from = 'none', to = 'none'] = [old, now].map((all) => all.get(path)?.[0]);
+      return `${path.replace(/^.*node_modules\//, '')} ${from} -> ${to}`;
+    });
+}
+
+function readLags(read: Environments, folder: string): SourceChanges['lags'] {
+  return new Map(
+    read.environments.flatMap((environment) => {
+      const lag = releaseLag(folder, environment, read);
+      return lag === undefined ? [] : [[environment.name, lag] as const];
+    }),
+  );
+}

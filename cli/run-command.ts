@@ -1,0 +1,70 @@
+/** Runs a short script on an instance through SSM Run Command, which needs no open port. */
+
+import type { GetCommandInvocationResult } from '@aws-sdk/client-ssm';
+import type { Clock } from '../app/cassandra/admin/gate.ts';
+import { awsErrorText, bounded, failed, isAwsError, using } from '../app/cli/aws.ts';
+
+const ANSWER_SECONDS_MAX = 30;
+const POLL_MS = 500;
+const POLLS_MAX = 80;
+const ERROR_CHARACTERS_MAX = 300;
+/** The SSM statuses of an unfinished command. */
+const RUNNING: readonly (string | undefined)[] = ['Pending', 'InProgress', 'Delayed'];
+/** Polling again cannot fix these, unlike throttling or a network error. */
+const CREDENTIAL_ERRORS = [
+  'AccessDeniedException',
+  'ExpiredTokenException',
+  'UnrecognizedClientException',
+  'CredentialsProviderError',
+];
+
+/** The message is the start of the script's standard error, if it wrote any. */
+export class CommandFailed extends Error {
+  constructor({ Status: status, StandardErrorContent: stderr = '' }: GetCommandInvocationResult) {
+    super(stderr.trim().slice(0, ERROR_CHARACTERS_MAX) || `the command on the instance ended as ${status}`);
+  }
+}
+
+/**
+ * Runs a shell script on an instance as root, for at most 30 s.
+ * @returns its standard output, of which SSM keeps 24,000 characters.
+ * @throws CommandFailed when it exits with an error; Error when SSM does not run it.
+ */
+export async function runCommand(
+  { region, instanceId, clock }: { readonly region: string; readonly instanceId: string; readonly clock: Clock },
+  line: string,
+): Promise<string> {
+  const { GetCommandInvocationCommand, SendCommandCommand, SSMClient } = (await import('@aws-sdk/client-ssm')).default;
+  return using(new SSMClient({ region }), async (client) => {
+    const send = new SendCommandCommand({
+      DocumentName: 'AWS-RunShellScript',
+      InstanceIds: [instanceId],
+      TimeoutSeconds: ANSWER_SECONDS_MAX,
+      Parameters: { commands: [line], executionTimeout: [String(ANSWER_SECONDS_MAX)] },
+    });
+    const { Command: command } = await client.send(send, bounded()).catch((cause: unknown) => {
+      if (isAwsError(cause, 'InvalidInstanceId'))
+        throw failed(`instance ${instanceId} is not yet registered with SSM`, cause);
+      throw failed(`ssm:SendCommand failed for instance ${instanceId}`, cause);
+    });
+    const get = new GetCommandInvocationCommand({ CommandId: command?.CommandId, InstanceId: instanceId });
+    let readError: unknown;
+    for (let poll = 0; poll < POLLS_MAX; poll += 1) {
+      await clock.sleep(POLL_MS);
+      readError = undefined;
+      const invocation = await client.send(get, bounded()).catch((error: unknown) => {
+        // SSM lists an invocation some time after it has accepted the command.
+        if (!isAwsError(error, 'InvocationDoesNotExist')) readError = error;
+      });
+      if (isAwsError(readError, ...CREDENTIAL_ERRORS)) break;
+      if (invocation === undefined || RUNNING.includes(invocation.Status)) continue;
+      if (invocation.Status === 'Success') return invocation.StandardOutputContent ?? '';
+      throw new CommandFailed(invocation);
+    }
+    if (readError === undefined) throw new Error(`instance ${instanceId} does not respond to Systems Manager`);
+    throw new Error(
+      `the command was sent to instance ${instanceId}, but ssm:GetCommandInvocation failed: ${awsErrorText(readError)}`,
+      { cause: readError },
+    );
+  });
+}

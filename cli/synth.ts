@@ -1,0 +1,134 @@
+/** `npm run synth`: synthesizes and validates the cloud assembly of all environments, then prints a summary. */
+
+import { spawnSync } from 'node:child_process';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { delimiter, join, resolve } from 'node:path';
+import { Command, InvalidArgumentError } from 'commander';
+import * as z from 'zod';
+import { type AssembledStack, readAssembly } from './assembly.ts';
+import { AssemblyInUse, replaceAssembly } from './assembly-folder.ts';
+
+const root = join(import.meta.dirname, '..');
+
+const settingsSchema = z.object({ app: z.string(), context: z.record(z.string(), z.unknown()) });
+/** The CDK metadata type for acknowledged findings. Its data maps each finding id to a reason. */
+const ACKNOWLEDGED = 'aws:cdk:acknowledged-rules';
+const metadataSchema = z.record(
+  z.string(),
+  z.array(
+    z.union([
+      z.object({ type: z.literal(ACKNOWLEDGED), data: z.record(z.string(), z.string()) }),
+      z.object({ type: z.string() }).transform(() => undefined),
+    ]),
+  ),
+);
+
+new Command('npm run synth --')
+  .description(
+    'Synthesizes and validates the templates of all environments. Needs no AWS account, credentials or network.',
+  )
+  .option('--output <folder>', 'the output folder; an existing assembly is replaced', assemblyFolder, 'cdk.out')
+  .option('--acknowledged', 'list the acknowledged findings with their reasons', false)
+  .showHelpAfterError('(run npm run synth -- --help for usage)')
+  .action(({ output, acknowledged }: { output: string; acknowledged: boolean }) => {
+    if (!writeAssembly(output)) return;
+    const lines = acknowledged ? acknowledgedFindings(output) : resourceCountLines(readAssembly(output));
+    process.stdout.write(`${lines.join('\n')}\n`);
+  })
+  .parse();
+
+/** @throws InvalidArgumentError if the folder contains other files, which synthesis would delete. */
+function assemblyFolder(folder: string): string {
+  const isFree = !existsSync(folder) || existsSync(join(folder, 'manifest.json')) || readdirSync(folder).length === 0;
+  if (!isFree) throw new InvalidArgumentError('Allowed: a folder that is new, is empty or contains an assembly.');
+  return folder;
+}
+
+/** @returns whether synthesis succeeded. On failure, sets the exit code and prints the cause to stderr. */
+function writeAssembly(output: string): boolean {
+  try {
+    return replaceAssembly(output, (folder) => {
+      process.exitCode = runApp(folder);
+      return process.exitCode === 0;
+    });
+  } catch (error) {
+    if (!(error instanceof AssemblyInUse)) throw error;
+    process.stderr.write(`${error.message}\n`);
+    process.exitCode = 1;
+    return false;
+  }
+}
+
+/**
+ * Runs the app from `cdk.json` directly, because starting the CDK CLI takes longer than the synthesis itself.
+ * @returns the exit code. Findings are printed to stderr.
+ */
+function runApp(output: string): number {
+  const { app, context } = settingsSchema.parse(JSON.parse(readFileSync(join(root, 'cdk.json'), 'utf8')));
+  const { status } = spawnSync(app, {
+    cwd: root,
+    shell: true,
+    stdio: ['ignore', 'ignore', 'inherit'],
+    env: {
+      ...process.env,
+      PATH: [join(root, 'node_modules/.bin'), process.env['PATH']].join(delimiter),
+      CDK_OUTDIR: resolve(output),
+      CDK_CONTEXT_JSON: JSON.stringify(context),
+    },
+  });
+  return status ?? 1;
+}
+
+/** Formats the resource counts by environment and stack. */
+function resourceCountLines(stacks: readonly AssembledStack[]): readonly string[] {
+  const width = Math.max(...stacks.map(({ name }) => name.length)) + 2;
+  const line = (name: string, resources: number) => `${name.padEnd(width)}${String(resources).padStart(5)}`;
+  const lines = [...Map.groupBy(stacks, ({ environment }) => environment ?? 'release')].flatMap(([name, own]) => [
+    line(`${name}: ${own.length} ${own.length === 1 ? 'stack' : 'stacks'}`, sum(own)),
+    ...own.map((stack) => line(`  ${stack.name}`, resourcesIn(stack))),
+  ]);
+  return [...lines, line(`all: ${stacks.length} stacks`, sum(stacks))];
+}
+
+function sum(stacks: readonly AssembledStack[]): number {
+  return stacks.reduce((total, stack) => total + resourcesIn(stack), 0);
+}
+
+function resourcesIn({ template }: AssembledStack): number {
+  return Object.keys(template.Resources).length;
+}
+
+/** Lists each acknowledged rule and reason with its construct paths, merged across regions and environments. */
+function acknowledgedFindings(output: string): readonly string[] {
+  const findings = readdirSync(output)
+    .filter((file) => file.endsWith('.metadata.json'))
+    .flatMap((file) => acknowledgementsIn(readFileSync(join(output, file), 'utf8')));
+  return [...Map.groupBy(findings, ({ rule, reason }) => `${rule}: ${reason}`)]
+    .sort(([left], [right]) => (left < right ? -1 : 1))
+    .flatMap(([reason, own]) => [
+      reason,
+      ...[...Map.groupBy(own, ({ where }) => where)].map(([where, here]) => `  ${here.length} x ${where}`),
+    ]);
+}
+
+function acknowledgementsIn(metadata: string) {
+  return Object.entries(metadataSchema.parse(JSON.parse(metadata))).flatMap(([path, entries]) =>
+    entries.flatMap((entry) =>
+      Object.entries(entry?.data ?? {}).map(([id, reason]) => ({
+        rule: ruleOf(id),
+        reason,
+        where: withoutEnvironmentAndRegion(path),
+      })),
+    ),
+  );
+}
+
+/** Extracts the rule name from a finding id such as `Annotation::AwsSolutions-IAM5[Resource::…]`. */
+function ruleOf(id: string): string {
+  return id.replace(/^.*?::/, '').replace(/\[.*$/, '');
+}
+
+/** A construct's path without environment and region: `/prod-us-east-1-data/Ring` is `data/Ring`, `/release-us-east-1/Ring` is `release/Ring`. */
+function withoutEnvironmentAndRegion(path: string): string {
+  return path.replace(/^\/[a-z0-9]+-[a-z]{2}-[a-z]+-\d-/, '').replace(/^\/release-[a-z]{2}-[a-z]+-\d/, 'release');
+}

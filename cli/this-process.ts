@@ -1,0 +1,25 @@
+/** The clock, identity and terminal of the current process. */
+
+import { hostname } from 'node:os';
+import { createInterface } from 'node:readline/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Clock } from '../app/cassandra/admin/gate.ts';
+
+export const systemClock: Clock = { now: Date.now, sleep: (milliseconds) => sleep(milliseconds) };
+
+/** Identifies this process to other operators who are waiting for it. */
+export function runner(): string {
+  return `process ${process.pid} on ${hostname()}`;
+}
+
+/** Prompts on the terminal. @returns the reply, or undefined if stdin is not a TTY. */
+export async function askOnTerminal(question: string): Promise<string | undefined> {
+  if (process.stdin.isTTY !== true) return undefined;
+  // Prompt on stderr, to keep stdout machine-readable.
+  const terminal = createInterface({ input: process.stdin, output: process.stderr });
+  try {
+    return (await terminal.question(question)).trim();
+  } finally {
+    terminal.close();
+  }
+}

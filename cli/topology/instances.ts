@@ -1,0 +1,58 @@
+/** Reads each Auto Scaling group with its launch template, network placement, IAM role and user data settings. */
+
+import { type AssembledStack, asArray, asObject, keyOf, type Properties, type StackResource } from '../assembly.ts';
+import { type InstanceGroup, instanceGroups } from '../instance-groups.ts';
+import type { Networks, Subnet } from './network.ts';
+import { readUserData, scriptOf, type UserData } from './user-data.ts';
+import type { Target, ValueResolver } from './values.ts';
+
+export interface Instances extends InstanceGroup {
+  readonly userData: UserData;
+  readonly key: string;
+  readonly imageId: string;
+  readonly subnets: readonly Subnet[];
+  /** The instances' security groups. */
+  readonly groups: readonly Target[];
+  readonly iamRole: StackResource | undefined;
+  readonly targetGroups: readonly Target[];
+  readonly healthCheckType: string;
+}
+
+/** @throws Error for a group whose launch template, user data or subnets cannot be read. */
+export function readInstances(
+  stacks: readonly AssembledStack[],
+  values: ValueResolver,
+  networks: Pick<Networks, 'subnet'>,
+): readonly Instances[] {
+  return instanceGroups(stacks).map((group) => {
+    const { stack, resource, launch, launchData } = group;
+    const properties = resource.Properties ?? {};
+    const targetsOf = (value: Properties[string] | undefined, from: AssembledStack) =>
+      asArray(value).flatMap((one) => values.target(one, from) ?? []);
+    const script = scriptOf(launchData['UserData']);
+    if (script === undefined) throw new Error(`${keyOf(group)}: its launch template has no literal user data`);
+    const userData = readUserData(script);
+    const profile = values.target(asObject(launchData['IamInstanceProfile'])['Arn'], launch.stack);
+    return {
+      ...group,
+      userData,
+      // The service that user data starts takes precedence over the role tag.
+      role: userData.role ?? group.role,
+      key: keyOf(group),
+      imageId: values.text(launchData['ImageId'], launch.stack),
+      subnets: asArray(properties['VPCZoneIdentifier']).map((one) => networks.subnet(one, stack)),
+      groups: [
+        ...targetsOf(launchData['SecurityGroupIds'], launch.stack),
+        ...asArray(launchData['NetworkInterfaces']).flatMap((one) => targetsOf(asObject(one)['Groups'], launch.stack)),
+      ],
+      iamRole: profile === undefined ? undefined : roleOfProfile(profile, values),
+      targetGroups: targetsOf(properties['TargetGroupARNs'], stack),
+      healthCheckType: String(properties['HealthCheckType']),
+    };
+  });
+}
+
+/** The role in an instance profile. */
+export function roleOfProfile({ stack, resource }: StackResource, values: ValueResolver): StackResource | undefined {
+  return values.target(asArray(resource.Properties?.['Roles'])[0], stack);
+}

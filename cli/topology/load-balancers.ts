@@ -1,0 +1,90 @@
+/** Reads load balancers, listeners, target groups and health checks from templates. */
+
+import {
+  type AssembledStack,
+  asArray,
+  asObject,
+  keyOf,
+  type Properties,
+  resourcesOf,
+  type StackResource,
+} from '../assembly.ts';
+import type { Instances } from './instances.ts';
+import type { Networks, Subnet } from './network.ts';
+import type { Target, ValueResolver } from './values.ts';
+
+interface TargetGroup extends StackResource {
+  readonly key: string;
+  readonly port: number;
+  readonly machines: readonly Instances[];
+  /** Static IP targets, for target groups without an Auto Scaling group. */
+  readonly addresses: readonly string[];
+  /** The HTTP health check path, or undefined for a TCP check. */
+  readonly healthPath: string | undefined;
+}
+
+interface Listener {
+  readonly port: number;
+  /** Undefined for a listener that only redirects. */
+  readonly targets: TargetGroup | undefined;
+}
+
+interface LoadBalancer extends StackResource {
+  readonly key: string;
+  readonly isPublic: boolean;
+  readonly kind: 'application' | 'network';
+  readonly subnets: readonly Subnet[];
+  readonly groups: readonly Target[];
+  readonly listeners: readonly Listener[];
+}
+
+export interface LoadBalancers {
+  readonly balancers: readonly LoadBalancer[];
+  readonly targetGroups: readonly TargetGroup[];
+}
+
+export function readLoadBalancers(
+  stacks: readonly AssembledStack[],
+  values: ValueResolver,
+  { networks, machines }: { readonly networks: Networks; readonly machines: readonly Instances[] },
+): LoadBalancers {
+  const targetGroups = resourcesOf(stacks, 'AWS::ElasticLoadBalancingV2::TargetGroup').map((entry): TargetGroup => {
+    const { Port: port, Targets: targets, HealthCheckPath: path }: Properties = entry.resource.Properties ?? {};
+    const key = keyOf(entry);
+    return {
+      ...entry,
+      key,
+      port: Number(port),
+      machines: machines.filter((one) => one.targetGroups.some((target) => keyOf(target) === key)),
+      addresses: asArray(targets).map((one) => values.text(asObject(one)['Id'], entry.stack)),
+      healthPath: typeof path === 'string' ? path : undefined,
+    };
+  });
+  const listeners = resourcesOf(stacks, 'AWS::ElasticLoadBalancingV2::Listener').map(({ stack, resource }) => {
+    const { LoadBalancerArn: arn, Port: port, DefaultActions: actions } = resource.Properties ?? {};
+    const balancer = values.target(arn, stack);
+    const forwarded = values.target(asObject(asArray(actions)[0])['TargetGroupArn'], stack);
+    return {
+      balancer: balancer === undefined ? '' : keyOf(balancer),
+      port: Number(port),
+      targets: targetGroups.find(({ key }) => forwarded !== undefined && key === keyOf(forwarded)),
+    };
+  });
+  const balancers = resourcesOf(stacks, 'AWS::ElasticLoadBalancingV2::LoadBalancer').map((entry): LoadBalancer => {
+    const properties = entry.resource.Properties ?? {};
+    const subnetIds = [
+      ...asArray(properties['Subnets']),
+      ...asArray(properties['SubnetMappings']).map((mapping) => asObject(mapping)['SubnetId']),
+    ];
+    return {
+      ...entry,
+      key: keyOf(entry),
+      isPublic: properties['Scheme'] === 'internet-facing',
+      kind: properties['Type'] === 'network' ? 'network' : 'application',
+      subnets: subnetIds.map((one) => networks.subnet(one, entry.stack)),
+      groups: asArray(properties['SecurityGroups']).flatMap((one) => values.target(one, entry.stack) ?? []),
+      listeners: listeners.filter(({ balancer }) => balancer === keyOf(entry)),
+    };
+  });
+  return { balancers, targetGroups };
+}

@@ -1,0 +1,41 @@
+/** Builds the topology model of an environment from its templates, for tests, reviews and generated docs. */
+
+import type { AssembledStack } from '../assembly.ts';
+import { type Flow, readFlows } from './flows.ts';
+import { type Instances, readInstances } from './instances.ts';
+import { type LoadBalancers, readLoadBalancers } from './load-balancers.ts';
+import { type Networks, readNetworks } from './network.ts';
+import { type IamRole, readRoles } from './roles.ts';
+import { readSecurityGroups, type SecurityGroup } from './security-groups.ts';
+import { createValueResolver, type ValueResolver } from './values.ts';
+
+export interface Topology extends LoadBalancers {
+  readonly stacks: readonly AssembledStack[];
+  readonly values: ValueResolver;
+  readonly networks: Networks;
+  readonly machines: readonly Instances[];
+  readonly groups: readonly SecurityGroup[];
+  readonly flows: readonly Flow[];
+  readonly roles: readonly IamRole[];
+}
+
+/**
+ * @param stacks the stacks of one environment, or the release stacks. References are resolved only among them.
+ * @throws RangeError for a dangling reference or an unsupported template construct.
+ */
+export function readTopology(stacks: readonly AssembledStack[]): Topology {
+  const values = createValueResolver(stacks);
+  const networks = readNetworks(stacks, values);
+  const machines = readInstances(stacks, values, networks);
+  const groups = readSecurityGroups(stacks, values, { networks, machines });
+  return {
+    stacks,
+    values,
+    networks,
+    machines,
+    groups,
+    flows: readFlows(groups, networks),
+    roles: readRoles(stacks, values),
+    ...readLoadBalancers(stacks, values, { networks, machines }),
+  };
+}

@@ -1,0 +1,86 @@
+/** Shortens names and ARNs into readable labels that are the same in every environment and region. */
+
+import { type AssembledStack, type StackResource, tagOf } from '../assembly.ts';
+import type { Target } from './values.ts';
+
+const ARN = /^arn:aws:([a-z0-9-]*):([a-z0-9-]*):(\d*|aws):(.+)$/;
+/** Rewrite rules from `SERVICE RESOURCE` to a label. */
+const FORMS: readonly (readonly [RegExp, string])[] = [
+  [/^secretsmanager secret:(.*)-\?{6}$/, 'secret $1'],
+  [/^logs log-group:/, 'log group '],
+  [/^cloudformation stack\/(.*)\/\*$/, 'stack $1'],
+  // A resolved reference already includes its resource kind.
+  [/^[a-z0-9]+ [a-z-]+\/(?=(volume|interface|address) of )/, ''],
+  [/^ec2 (instance|volume|snapshot|network-interface)\/\*$/, 'any $1'],
+  [/^kms key\/\*$/, 'any key'],
+  [/^kms key\/mrk-\*$/, 'any multi-Region key'],
+  [/^backup backup-vault:/, 'vault '],
+  [/^es domain\//, 'OpenSearch domain '],
+  [/^s3 /, 'bucket '],
+  [/^sqs /, 'queue '],
+  [/^iam root$/, 'the account, through its IAM policies'],
+  [/^iam role\/(.*\/)?/, 'role '],
+];
+/** Services with a single resource per environment, shared by all regions. */
+const SINGLE_REGION_SERVICES = ['es'];
+/** The hash suffix of a logical id. */
+const ID_HASH = /[0-9A-F]{8}$/;
+
+/**
+ * Replaces environment, region, node and release names with placeholders. An ARN is shortened to its service and
+ * resource, with a note if it is in another region.
+ */
+export function readableText(text: string, stack: AssembledStack): string {
+  const [, service, region, , rest] = ARN.exec(text) ?? [];
+  if (service === undefined || rest === undefined) return withPlaceholders(text, stack);
+  const isElsewhere = region !== '' && region !== stack.region && !SINGLE_REGION_SERVICES.includes(service);
+  const place = isElsewhere ? ' in other regions' : '';
+  const named = `${service} ${withPlaceholders(rest, stack)}`;
+  const form = FORMS.find(([pattern]) => pattern.test(named));
+  return `${form === undefined ? named : named.replace(...form)}${place}`;
+}
+
+/** Labels a referenced resource by its Name tag, name property, description or logical id. */
+export function referenceName({
+  stack,
+  id,
+  resource,
+}: Target | (StackResource & { readonly attribute: string })): string {
+  const { Type: type, Properties: properties = {} } = resource;
+  const kind = KINDS[type] ?? type.split('::').slice(1).join(' ');
+  const own = ['Name', 'BucketName', 'QueueName', 'DomainName', 'BackupVaultName', 'PolicyName', 'Description']
+    .map((property) => properties[property])
+    .find((value) => typeof value === 'string');
+  const name = tagOf(resource, 'Name') ?? own ?? id.replace(ID_HASH, '');
+  return `${kind} ${withPlaceholders(String(name), stack).replace(/ of ENV in REGION$/, '')}`;
+}
+
+const KINDS: Readonly<Record<string, string>> = {
+  'AWS::EC2::EIP': 'address of',
+  'AWS::EC2::NetworkInterface': 'interface of',
+  'AWS::EC2::Volume': 'volume of',
+  'AWS::KMS::Key': 'key of',
+  'AWS::KMS::ReplicaKey': 'key of',
+  'AWS::OpenSearchService::Domain': 'OpenSearch domain',
+  'AWS::S3::Bucket': 'bucket',
+  'AWS::S3::BucketPolicy': 'bucket by',
+  'AWS::SNS::Topic': 'topic',
+  'AWS::SNS::TopicPolicy': 'topic by',
+  'AWS::SQS::Queue': 'queue',
+  'AWS::SQS::QueuePolicy': 'queue by',
+  'AWS::Logs::ResourcePolicy': 'log groups by',
+};
+
+function withPlaceholders(text: string, { environment = 'release', account, region }: AssembledStack): string {
+  return (
+    text
+      // The operator's domain, from which email is sent.
+      .replaceAll(/(\bidentity\/|@)[a-z0-9-]+(\.[a-z0-9-]+)+/g, '$1ZONE')
+      .replaceAll(new RegExp(`\\b${environment}\\b`, 'g'), 'ENV')
+      .replaceAll(account, 'ACCOUNT')
+      .replaceAll(region, 'REGION')
+      .replaceAll(/\b[a-z]{2}-[a-z]+-\d\b/g, 'OTHER-REGION')
+      .replaceAll(/\b(ring|log-router)-\d+\b/g, '$1-N')
+      .replaceAll(/\b[0-9a-f]{64}\b/g, 'HASH')
+  );
+}

@@ -1,0 +1,182 @@
+/** Reads security groups, with their members, subnets and rules, from templates. */
+
+import {
+  type AssembledStack,
+  asArray,
+  asObject,
+  keyOf,
+  type Properties,
+  resourcesOf,
+  type StackResource,
+  type TemplateValue,
+} from '../assembly.ts';
+import type { Instances } from './instances.ts';
+import type { Networks, Subnet } from './network.ts';
+import type { ValueResolver } from './values.ts';
+
+/** A resource that a security group is attached to. */
+interface GroupMember extends StackResource {
+  readonly subnets: readonly Subnet[];
+}
+
+export interface SecurityGroup extends StackResource {
+  readonly key: string;
+  /** The group's description, for example `keysigner machines`. */
+  readonly name: string;
+  readonly bearers: readonly GroupMember[];
+  /** Subnets of its members. */
+  readonly subnets: readonly Subnet[];
+  readonly rules: readonly Rule[];
+}
+
+/** A rule's peer: a security group key, a CIDR block or a prefix list. */
+type Peer = { readonly group: string } | { readonly cidr: string } | { readonly prefixList: string };
+
+export interface Rule extends StackResource {
+  readonly way: 'in' | 'out';
+  readonly group: string;
+  readonly peer: Peer;
+  readonly protocol: string;
+  readonly fromPort: number;
+  readonly toPort: number;
+  readonly why: string;
+}
+
+const RULES: Readonly<Record<string, Rule['way']>> = {
+  'AWS::EC2::SecurityGroupIngress': 'in',
+  'AWS::EC2::SecurityGroupEgress': 'out',
+};
+
+export function readSecurityGroups(
+  stacks: readonly AssembledStack[],
+  values: ValueResolver,
+  { networks, machines }: { readonly networks: Networks; readonly machines: readonly Instances[] },
+): readonly SecurityGroup[] {
+  const attachments = [...instanceAttachments(machines), ...otherAttachments(stacks, values, networks)];
+  const rules = [...standaloneRules(stacks, values), ...inlineRules(stacks, values)];
+  return resourcesOf(stacks, 'AWS::EC2::SecurityGroup').map((place) => {
+    const key = keyOf(place);
+    const own = attachments.filter(({ groups }) => groups.includes(key));
+    return {
+      ...place,
+      key,
+      name: String(place.resource.Properties?.['GroupDescription']),
+      bearers: own,
+      subnets: [...new Set(own.flatMap(({ subnets }) => subnets))],
+      rules: rules.filter(({ group }) => group === key),
+    };
+  });
+}
+
+type MemberOfGroups = GroupMember & { readonly groups: readonly string[] };
+
+function instanceAttachments(machines: readonly Instances[]): readonly MemberOfGroups[] {
+  return machines.map((machine) => ({ ...machine, groups: machine.groups.map(keyOf) }));
+}
+
+/** Extracts the subnets and security groups of each resource type. */
+const ATTACHMENT_READERS: Readonly<
+  Record<string, (properties: Properties) => readonly [TemplateValue[], TemplateValue[]]>
+> = {
+  'AWS::ElasticLoadBalancingV2::LoadBalancer': (balancer) => [
+    [
+      ...asArray(balancer['Subnets']),
+      ...asArray(balancer['SubnetMappings']).map((one) => asObject(one)['SubnetId'] ?? ''),
+    ],
+    [...asArray(balancer['SecurityGroups'])],
+  ],
+  'AWS::EC2::VPCEndpoint': ({ SubnetIds: subnets, SecurityGroupIds: groups }) => [
+    [...asArray(subnets)],
+    [...asArray(groups)],
+  ],
+  'AWS::EC2::NetworkInterface': ({ SubnetId: subnet, GroupSet: groups }) => [[subnet ?? ''], [...asArray(groups)]],
+  'AWS::OpenSearchService::Domain': ({ VPCOptions: options }) => [
+    [...asArray(asObject(options)['SubnetIds'])],
+    [...asArray(asObject(options)['SecurityGroupIds'])],
+  ],
+  'AWS::ImageBuilder::InfrastructureConfiguration': ({ SubnetId: subnet, SecurityGroupIds: groups }) => [
+    [subnet ?? ''],
+    [...asArray(groups)],
+  ],
+};
+
+function otherAttachments(
+  stacks: readonly AssembledStack[],
+  values: ValueResolver,
+  networks: Networks,
+): readonly MemberOfGroups[] {
+  return resourcesOf(stacks, ...Object.keys(ATTACHMENT_READERS)).map((place) => {
+    const [subnets, groups] = ATTACHMENT_READERS[place.resource.Type]?.(place.resource.Properties ?? {}) ?? [[], []];
+    return {
+      ...place,
+      subnets: subnets.map((one) => networks.subnet(one, place.stack)),
+      groups: groups.flatMap((one) => {
+        const target = values.target(one, place.stack);
+        return target === undefined ? [] : [keyOf(target)];
+      }),
+    };
+  });
+}
+
+/** Reads standalone ingress and egress resources. */
+function standaloneRules(stacks: readonly AssembledStack[], values: ValueResolver): readonly Rule[] {
+  return resourcesOf(stacks, ...Object.keys(RULES)).map((place) => {
+    const properties = place.resource.Properties ?? {};
+    const way = RULES[place.resource.Type] ?? 'in';
+    return readRule({ place, way, properties, group: groupKey(properties['GroupId'], place.stack, values) }, values);
+  });
+}
+
+/** Reads inline rules, except the dummy egress rule that blocks all outbound traffic. */
+function inlineRules(stacks: readonly AssembledStack[], values: ValueResolver): readonly Rule[] {
+  return resourcesOf(stacks, 'AWS::EC2::SecurityGroup').flatMap((place) => {
+    const { SecurityGroupIngress: ingress, SecurityGroupEgress: egress } = place.resource.Properties ?? {};
+    const read = (way: Rule['way']) => (rule: TemplateValue) =>
+      readRule({ place, way, properties: asObject(rule), group: keyOf(place) }, values);
+    // A group without egress rules allows all outbound traffic.
+    const defaultEgress: Properties = { IpProtocol: '-1', CidrIp: '0.0.0.0/0', Description: 'default egress rule' };
+    const out =
+      egress === undefined ? [defaultEgress] : asArray(egress).filter((rule) => !isDenyAllEgress(asObject(rule)));
+    return [...asArray(ingress).map(read('in')), ...out.map(read('out'))];
+  });
+}
+
+function isDenyAllEgress({ CidrIp: cidr, IpProtocol: protocol }: Properties): boolean {
+  return cidr === '255.255.255.255/32' && protocol === 'icmp';
+}
+
+interface RuleSource {
+  readonly place: StackResource;
+  readonly way: Rule['way'];
+  readonly properties: Properties;
+  readonly group: string;
+}
+
+function readRule({ place, way, properties, group }: RuleSource, values: ValueResolver): Rule {
+  const protocol = String(properties['IpProtocol']);
+  return {
+    ...place,
+    way,
+    group,
+    peer: peerOf(way, properties, place.stack, values),
+    protocol,
+    fromPort: protocol === '-1' ? 0 : Number(properties['FromPort']),
+    toPort: protocol === '-1' ? 65_535 : Number(properties['ToPort']),
+    why: String(properties['Description'] ?? ''),
+  };
+}
+
+function peerOf(way: Rule['way'], properties: Properties, stack: AssembledStack, values: ValueResolver): Peer {
+  const side = way === 'in' ? 'Source' : 'Destination';
+  const group = properties[`${side}SecurityGroupId`];
+  if (group !== undefined) return { group: groupKey(group, stack, values) };
+  const prefixList = properties[`${side}PrefixListId`];
+  if (prefixList !== undefined) return { prefixList: values.text(prefixList, stack) };
+  return { cidr: values.text(properties['CidrIp'], stack) };
+}
+
+function groupKey(value: TemplateValue | undefined, stack: AssembledStack, values: ValueResolver): string {
+  const target = values.target(value, stack);
+  if (target === undefined) throw new RangeError(`${stack.name} refers to a security group outside these stacks`);
+  return keyOf(target);
+}

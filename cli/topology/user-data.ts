@@ -1,0 +1,83 @@
+/** Parses EC2 user data into the role that it starts and the settings files that it writes. */
+
+import { asArray, asObject, type TemplateValue } from '../assembly.ts';
+
+export interface UserData {
+  /** Undefined if the AMI's release has no program for this role. */
+  readonly role: string | undefined;
+  /** The systemd units that it starts. */
+  readonly units: readonly string[];
+  /** Settings by file name in /etc/picl-idp, without `.env`. */
+  readonly files: Readonly<Record<string, Readonly<Record<string, string>>>>;
+}
+
+const FILE = /^cat > \/etc\/picl-idp\/([a-z-]+)\.env <<'END'$/;
+const START = /^systemctl enable --now (picl-idp-([a-z-]+)\.service)$/;
+const START_SIDECARS = /^systemctl enable --now --no-block ((?: ?picl-idp-[a-z-]+\.(?:service|timer))+)$/;
+const NOT_STARTED = /^# picl-idp-[a-z-]+\.service is not started: /;
+const PREAMBLE = ['#!/bin/sh', 'set -eu'];
+
+/**
+ * Extracts the script from a launch template, which stores a list of lines or, in older commits, one string.
+ * Cross-stack values are written as `<STACK:OUTPUT>`.
+ * @returns undefined if the script contains any other intrinsic function.
+ */
+export function scriptOf(userData: TemplateValue | undefined): string | undefined {
+  const { 'Fn::Base64': encoded } = asObject(userData);
+  return textOf(encoded);
+}
+
+function textOf(value: TemplateValue | undefined): string | undefined {
+  if (typeof value === 'string') return value;
+  const { 'Fn::Join': join, 'Fn::ImportValue': imported, 'Fn::GetStackOutput': output } = asObject(value);
+  if (typeof imported === 'string') return `<${imported}>`;
+  if (output !== undefined) return `<${asObject(output)['StackName']}:${asObject(output)['OutputName']}>`;
+  const [separator, parts] = asArray(join);
+  const texts = asArray(parts).map(textOf);
+  return typeof separator === 'string' && texts.length > 0 && !texts.includes(undefined)
+    ? texts.join(separator)
+    : undefined;
+}
+
+/** @throws RangeError for a line that neither writes a setting nor starts a unit. */
+export function readUserData(text: string): UserData {
+  const files: Record<string, Record<string, string>> = {};
+  const commands: string[] = [];
+  let open: Record<string, string> | undefined;
+  for (const line of text.trimEnd().split('\n')) {
+    const file = FILE.exec(line)?.[1];
+    if (open !== undefined) {
+      if (line === 'END') open = undefined;
+      else readSetting(line, open);
+    } else if (file !== undefined) {
+      open = {};
+      files[file] = open;
+    } else if (!PREAMBLE.includes(line)) commands.push(line);
+  }
+  if (open !== undefined) throw new RangeError('user data has an unterminated heredoc');
+  return { ...readStarts(commands), files };
+}
+
+function readStarts(lines: readonly string[]): Pick<UserData, 'role' | 'units'> {
+  const units: string[] = [];
+  const roles: (string | undefined)[] = [];
+  for (const line of lines) {
+    const [, unit, role] = START.exec(line) ?? [];
+    const [, sidecars] = START_SIDECARS.exec(line) ?? [];
+    if (unit !== undefined) {
+      units.push(unit);
+      roles.push(role);
+    } else if (sidecars !== undefined) units.push(...sidecars.split(' '));
+    else if (NOT_STARTED.test(line)) roles.push(undefined);
+    else throw new RangeError(`user data: got "${line}", allowed: settings files and one role`);
+  }
+  if (roles.length !== 1) throw new RangeError(`user data enables ${roles.length === 0 ? 'no role' : 'several roles'}`);
+  return { role: roles[0], units };
+}
+
+function readSetting(line: string, settings: Record<string, string>): void {
+  const [, name, value] = /^([A-Z][A-Z0-9_]*)=(.*)$/.exec(line) ?? [];
+  if (name === undefined || value === undefined) throw new RangeError(`user data: got "${line}", allowed: NAME=value`);
+  if (name in settings) throw new RangeError(`user data: ${name} is set twice`);
+  settings[name] = value.replace(/^'(.*)'$/, '$1');
+}

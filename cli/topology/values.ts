@@ -1,0 +1,114 @@
+/** Resolves template values to text or to resource attributes, across stacks and regions. */
+
+import { type AssembledStack, asArray, asObject, keyOf, type StackResource, type TemplateValue } from '../assembly.ts';
+
+/** A referenced resource and attribute. The attribute is `Ref` for a plain reference. */
+export interface Target extends StackResource {
+  readonly attribute: string;
+}
+
+/** Resolves references between stacks. Every method throws a RangeError for a dangling reference. */
+export interface ValueResolver {
+  /** Returns the referenced resource, or undefined for a literal or a joined string. */
+  target(value: TemplateValue | undefined, stack: AssembledStack): Target | undefined;
+  /** Renders a value as text, formatting each reference with `name`. */
+  text(value: TemplateValue | undefined, stack: AssembledStack, name?: (target: Target) => string): string;
+}
+
+/** @param stacks the stacks among which references are resolved: one environment, or the release stacks. */
+export function createValueResolver(stacks: readonly AssembledStack[]): ValueResolver {
+  const exports = indexExports(stacks);
+
+  /** Follows cross-stack references to the original value and the stack that defines it. */
+  function origin(value: TemplateValue | undefined, stack: AssembledStack): ValueInStack {
+    const object = asObject(value);
+    if ('Fn::ImportValue' in object) {
+      const name = text(object['Fn::ImportValue'], stack);
+      const found = exports.get(exportKey(stack, name));
+      if (found === undefined)
+        throw new RangeError(`${stack.name} imports ${name}, which no stack in its region exports`);
+      return origin(found.value, found.stack);
+    }
+    if ('Fn::GetStackOutput' in object) {
+      const { StackName: name, Region: region, OutputName: output } = asObject(object['Fn::GetStackOutput']);
+      const other = stacks.find((one) => one.name === name && one.region === (region ?? stack.region));
+      const found = other?.template.Outputs?.[String(output)];
+      if (other === undefined || found === undefined) {
+        throw new RangeError(`${stack.name} reads ${output} of ${name} in ${region}, which does not exist`);
+      }
+      return origin(found.Value, other);
+    }
+    return { value: value ?? '', stack };
+  }
+
+  function target(given: TemplateValue | undefined, from: AssembledStack): Target | undefined {
+    const { value, stack } = origin(given, from);
+    const { Ref: ref, 'Fn::GetAtt': attribute } = asObject(value);
+    if (ref === undefined && attribute === undefined) return undefined;
+    const [id, name] = ref === undefined ? attributeParts(attribute) : [String(ref), 'Ref'];
+    const resource = stack.template.Resources[id];
+    if (resource !== undefined) return { stack, id, resource, attribute: name };
+    if (id.startsWith('AWS::')) return undefined;
+    throw new RangeError(`${stack.name} refers to ${id}, which it does not have`);
+  }
+
+  function text(
+    given: TemplateValue | undefined,
+    from: AssembledStack,
+    name: (target: Target) => string = (one) => `<${keyOf(one)}.${one.attribute}>`,
+  ): string {
+    const found = target(given, from);
+    if (found !== undefined) return name(found);
+    const { value, stack } = origin(given, from);
+    if (typeof value !== 'object' || value === null) return String(value);
+    if (Array.isArray(value)) return value.map((one) => text(one, stack, name)).join(',');
+    const { Ref: pseudo, 'Fn::Join': join, 'Fn::Base64': encoded } = asObject(value);
+    if (pseudo !== undefined) return pseudoParameter(String(pseudo), stack);
+    if (encoded !== undefined) return text(encoded, stack, name);
+    if (join === undefined)
+      throw new RangeError(`${stack.name}: got ${JSON.stringify(value)}, allowed: references and Fn::Join`);
+    const [separator, parts] = asArray(join);
+    return asArray(parts)
+      .map((one) => text(one, stack, name))
+      .join(String(separator));
+  }
+
+  return { target, text };
+}
+
+interface ValueInStack {
+  readonly value: TemplateValue;
+  readonly stack: AssembledStack;
+}
+
+function indexExports(stacks: readonly AssembledStack[]): ReadonlyMap<string, ValueInStack> {
+  return new Map(
+    stacks.flatMap((stack) =>
+      Object.values(stack.template.Outputs ?? {}).flatMap(({ Value: value, Export: exported }) => {
+        const name = asObject(exported)['Name'];
+        return typeof name === 'string' ? [[exportKey(stack, name), { value, stack }] as const] : [];
+      }),
+    ),
+  );
+}
+
+/** Exports are scoped to an account and region. */
+function exportKey({ account, region }: AssembledStack, name: string): string {
+  return `${account} ${region} ${name}`;
+}
+
+function attributeParts(attribute: TemplateValue | undefined): readonly [string, string] {
+  const parts = Array.isArray(attribute) ? attribute.map(String) : String(attribute).split('.');
+  const [id = '', ...name] = parts;
+  return [id, name.join('.')];
+}
+
+function pseudoParameter(name: string, { account, region }: AssembledStack): string {
+  const known: Readonly<Record<string, string>> = {
+    'AWS::AccountId': account,
+    'AWS::Region': region,
+    'AWS::Partition': 'aws',
+    'AWS::URLSuffix': 'amazonaws.com',
+  };
+  return known[name] ?? `<${name}>`;
+}

@@ -1,0 +1,170 @@
+/** Tests `npm start -- --store cassandra`. Slow, because it starts Cassandra. */
+
+import { randomBytes } from 'node:crypto';
+import { mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as wait } from 'node:timers/promises';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { createAccountsClient } from '../../../app/client/client.ts';
+import { identityOf, isAlive } from '../../../tools/prove/cluster/process-identity.ts';
+import { lastMailOf } from '../../../tools/prove/services/mailbox.ts';
+import { runStart, startBox, type TestBox } from '../../support/box.ts';
+import { describeRingNode } from '../../support/cassandra/describe-ring.ts';
+import { leakedSecrets } from '../../support/leaked-secrets.ts';
+
+/** Allows for a busy host and for downloading the jars on the first run. */
+const START_TIMEOUT_MS = 400_000;
+const STOP_TIMEOUT_MS = 100_000;
+const FAILURE_TIMEOUT_MS = 60_000;
+const PASSWORD = 'a password of the ring';
+
+const startOnCassandra = (dataFolder?: string) =>
+  startBox({
+    parameters: ['--store', 'cassandra'],
+    readyMsMax: START_TIMEOUT_MS,
+    stopMsMax: STOP_TIMEOUT_MS,
+    ...(dataFolder === undefined ? {} : { dataFolder }),
+  });
+const clientOf = ({ accountsUrl }: TestBox) => createAccountsClient({ url: accountsUrl });
+const cassandraOf = async (box: TestBox) =>
+  (await box.processes()).filter(({ command }) => command.startsWith('java ')).map(({ pid }) => pid);
+const secretsOf = async ({ dataFolder }: TestBox) => (await readdir(join(dataFolder, 'secrets'))).sort();
+
+describeRingNode('a box with --store cassandra', () => {
+  const email = `box-${randomBytes(6).toString('hex')}@example.org`;
+  let box: TestBox;
+  let sessionToken: string;
+  beforeAll(async () => {
+    box = await startOnCassandra();
+  }, START_TIMEOUT_MS);
+  afterAll(async () => {
+    await box?.stop();
+  }, STOP_TIMEOUT_MS);
+
+  test('lets users sign up, verify their email and log in', async () => {
+    const client = clientOf(box);
+    const { uid } = await client.createAccount({ email, password: PASSWORD });
+    const mail = await lastMailOf(box.mailUrl, email);
+    await client.verifyEmail({ uid, code: mail.headers['x-verify-code'] ?? '' });
+    ({ sessionToken } = await client.login({ email, password: PASSWORD }));
+    expect(await client.emailStatus(sessionToken)).toMatchObject({ email, verified: true });
+    await expect(client.login({ email, password: 'another one' })).rejects.toMatchObject({ errno: 103 });
+  });
+
+  test('logs no secrets', () => expect(leakedSecrets(box.logs(), [PASSWORD, sessionToken])).toEqual([]));
+
+  test('logs the initialization steps and runs one Cassandra process', async () => {
+    const steps = box
+      .logs()
+      .split('\n')
+      .filter((line) => line.includes('initializing Cassandra'))
+      .map((line) => JSON.parse(line));
+    expect(steps).toContainEqual(expect.objectContaining({ step: 'raise ring-1', outcome: 'done' }));
+    expect(steps).toContainEqual(expect.objectContaining({ step: 'migrations', outcome: 'done' }));
+    expect(await cassandraOf(box)).toHaveLength(1);
+  });
+
+  test('creates private secret files and no SQLite accounts database', async () => {
+    expect(await secretsOf(box)).toEqual([
+      'dbwriter-syncstorage.json',
+      'key-set.json',
+      'operator-dbwriter.json',
+      'ring-authority-clients.json',
+      'ring-authority-nodes.json',
+      'ring-role-dbwriter.json',
+      'ring-role-operator.json',
+      'ring-role-tokenserver.json',
+      'ring-role-webhead.json',
+      'sealing-keyring.json',
+      'token-key-set.json',
+      'token-signing.json',
+      'tokenserver-dbwriter.json',
+      'webhead-dbwriter.json',
+      'webhead-keysigner.json',
+    ]);
+    for (const name of await secretsOf(box))
+      expect((await stat(join(box.dataFolder, 'secrets', name))).mode & 0o777).toBe(0o600);
+    expect(await readdir(box.dataFolder)).not.toContain('accounts.sqlite');
+    expect((await stat(join(box.dataFolder, 'ring'))).mode & 0o777).toBe(0o700);
+  });
+
+  test(
+    'restarts after a kill with all data, once the previous Cassandra process has exited',
+    async () => {
+      const [cassandra = 0] = await cassandraOf(box);
+      const killed = identityOf(cassandra);
+      await box.kill();
+      box = await startOnCassandra(box.dataFolder);
+      expect(isAlive(killed)).toBe(false);
+      expect(await cassandraOf(box)).toHaveLength(1);
+      const client = clientOf(box);
+      expect(await client.emailStatus(sessionToken)).toMatchObject({ email, verified: true });
+      await client.login({ email, password: PASSWORD });
+      await expect(client.createAccount({ email, password: PASSWORD })).rejects.toMatchObject({ errno: 101 });
+    },
+    START_TIMEOUT_MS + STOP_TIMEOUT_MS,
+  );
+
+  test(
+    'restarts a killed Cassandra and resumes serving',
+    async () => {
+      const [killed = 0] = await cassandraOf(box);
+      process.kill(killed, 'SIGKILL');
+      await eventually(async () => {
+        expect(await cassandraOf(box)).not.toContain(killed);
+        expect(await clientOf(box).emailStatus(sessionToken)).toMatchObject({ email });
+      });
+    },
+    START_TIMEOUT_MS,
+  );
+
+  test(
+    'exits with 0 after a clean Cassandra shutdown and leaves no processes',
+    async () => {
+      // The build process has already exited, so its command line is empty.
+      const processes = (await box.processes()).filter(({ command }) => command !== '');
+      const identities = processes.map(({ pid }) => identityOf(pid));
+      expect(await box.stop({ keepData: true })).toBe(0);
+      await eventually(async () => expect(identities.filter(isAlive)).toEqual([]));
+      const logFolder = join(box.dataFolder, 'ring/log');
+      const [last = ''] = (await readdir(logFolder)).toSorted().reverse();
+      const log = await readFile(join(logFolder, last), 'utf8');
+      expect(log.trimEnd()).toMatch(/Cassandra shutdown complete$/);
+    },
+    STOP_TIMEOUT_MS,
+  );
+});
+
+describeRingNode('a box whose Cassandra cannot start', () => {
+  test(
+    'reports the failure and exits with 1',
+    async () => {
+      const folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
+      try {
+        const parameters = ['--store', 'cassandra', '--cassandra-jars', folder, '--data', folder];
+        const { code, out, err } = await runStart([...parameters, '--port', '0', '--mail-port', '0']);
+        expect([code, out]).toEqual([1, '']);
+        expect(err).toContain('Cassandra exited during startup');
+        expect(err).toContain(join(folder, 'ring/log'));
+      } finally {
+        await rm(folder, { recursive: true });
+      }
+    },
+    FAILURE_TIMEOUT_MS,
+  );
+});
+
+/** Retries until the callback stops throwing. */
+async function eventually(check: () => Promise<unknown>): Promise<void> {
+  const deadline = Date.now() + START_TIMEOUT_MS;
+  for (;;) {
+    try {
+      await check();
+      return;
+    } catch (error) {
+      if (Date.now() > deadline) throw error;
+      await wait(500);
+    }
+  }
+}

@@ -1,0 +1,5 @@
+/** Test child process that logs one line and exits. */
+
+import { createLogger } from '../../../../app/platform/log.ts';
+
+createLogger({ service: 'keysigner' }).info('stopping');

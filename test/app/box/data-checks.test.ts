@@ -1,0 +1,192 @@
+/** What a start does when a file of the data folder is missing, damaged, or from another box. */
+
+import { randomBytes } from 'node:crypto';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { openCassandraSecrets } from '../../../app/box/cassandra/secrets.ts';
+import { checkData, expectKeyring, expectRecords } from '../../../app/box/data-checks.ts';
+import { openDataFolder } from '../../../app/box/data-folder.ts';
+import { startFailureOf } from '../../../app/box/start-errors.ts';
+import { sealSecrets } from '../../../app/services/dbwriter/commands/account-secrets.ts';
+import { createKeyring, readKeyring } from '../../../app/services/dbwriter/keyring.ts';
+
+const KEYRING = 'secrets/sealing-keyring.json';
+const SIGNING = 'secrets/token-signing.json';
+
+let folder: string;
+const at = (name: string) => join(folder, name);
+const currentKeyring = async () => (await readKeyring(`file:${at(KEYRING)}`)).keyring;
+const replaceKeyring = () => writeFileSync(at(KEYRING), JSON.stringify(createKeyring()));
+
+beforeEach(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
+  (await openDataFolder(folder)).release();
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+/** Runs the checks of a start. @returns its log lines, or its exit code and message */
+async function start(store: 'sqlite' | 'cassandra' = 'sqlite', needsRecords = true) {
+  try {
+    const data = await openDataFolder(folder);
+    data.release();
+    return [...data.notices, ...(await checkData(data, { store, keyring: await currentKeyring(), needsRecords }))];
+  } catch (error) {
+    return startFailureOf(error) ?? error;
+  }
+}
+const refusal = (text: string) => ({ exitCode: 78, message: expect.stringContaining(text) });
+
+function execute(file: string, sql: string): void {
+  const database = new DatabaseSync(at(file));
+  database.exec(sql);
+  database.close();
+}
+
+async function addAccount(uid: string): Promise<void> {
+  const secrets = { kA: Buffer.alloc(32), wrapWrapKb: Buffer.alloc(32), verifyHash: Buffer.alloc(32) };
+  const sealed = sealSecrets(secrets, { uid, generation: 1 }, { keyring: await currentKeyring(), random: randomBytes });
+  execute(
+    'accounts.sqlite',
+    `CREATE TABLE IF NOT EXISTS accounts (uid, generation, sealedSecrets, deadAt); INSERT INTO accounts VALUES ('${uid}', 1, '${sealed}', NULL)`,
+  );
+}
+
+test('a first start with secrets that were provided, or that was interrupted, goes on and says so', async () => {
+  expect(await start()).toEqual([`${folder} has no database yet: starting without any accounts`]);
+});
+
+test('databases that are empty mounted files, or links to files yet to be created, do not prevent a first start', async () => {
+  rmSync(at('secrets'), { recursive: true });
+  writeFileSync(at('accounts.sqlite'), '');
+  symlinkSync(at('on-a-large-disk.sqlite'), at('records.sqlite'));
+  expect(await start()).toEqual([`${folder} has no database yet: starting without any accounts`]);
+});
+
+describe('with accounts in SQLite', () => {
+  beforeEach(async () => {
+    await addAccount('aa');
+    execute('records.sqlite', 'CREATE TABLE users (uid); INSERT INTO users VALUES (1)');
+    expectRecords(at('records.sqlite'));
+  });
+
+  test('a complete folder opens without a log line', async () => expect(await start()).toEqual([]));
+
+  test('without secrets, both irreplaceable files are named and nothing is created', async () => {
+    rmSync(at('secrets'), { recursive: true });
+    const failure = await start();
+    for (const name of [KEYRING, SIGNING]) expect(failure).toEqual(refusal(`${at(name)} is missing, but`));
+    expect(readdirSync(at('secrets'))).toEqual([]);
+  });
+
+  test.each([
+    'webhead-dbwriter',
+    'webhead-keysigner',
+    'tokenserver-dbwriter',
+    'operator-dbwriter',
+    'dbwriter-syncstorage',
+    'key-set',
+    'token-key-set',
+  ])('%s.json is created again if it is missing, and reported if it is truncated', async (name) => {
+    const path = at(`secrets/${name}.json`);
+    rmSync(path);
+    expect(await start()).toEqual([`${path} was missing, and a new one was created`]);
+    truncateSync(path, 10);
+    expect(await start()).toEqual({ exitCode: 78, message: expect.stringMatching(`${path} is not JSON.*Delete it`) });
+  });
+
+  test.each([
+    [KEYRING, 0],
+    [KEYRING, 60],
+    [SIGNING, 0],
+  ])('%s cut to %i bytes must be restored', async (name, bytes) => {
+    truncateSync(at(name), bytes);
+    const message = expect.stringMatching(`${at(name)} is not JSON.*picl-idp restore`);
+    expect(await start()).toEqual({ exitCode: 78, message });
+  });
+
+  test('a link to a secret that is not mounted is not replaced', async () => {
+    rmSync(at('secrets/key-set.json'));
+    symlinkSync(at('unmounted'), at('secrets/key-set.json'));
+    expect(await start()).toEqual(refusal('symbolic link whose target is missing'));
+  });
+
+  test('another keyring stops the start', async () => {
+    replaceKeyring();
+    expect(await start()).toEqual(refusal(`${at(KEYRING)} does not open the accounts`));
+  });
+
+  test('a keyring that opens only the newer accounts is a warning', async () => {
+    replaceKeyring();
+    await addAccount('bb');
+    expect(await start()).toEqual([expect.stringContaining('does not open 1 of 2 checked accounts')]);
+  });
+
+  describe.each(['accounts.sqlite', 'records.sqlite'])('%s', (name) => {
+    test.each([
+      ['missing', (path: string) => rmSync(path)],
+      ['empty', (path: string) => truncateSync(path, 0)],
+      ['damaged', (path: string) => writeFileSync(path, Buffer.alloc(8192, 1))],
+    ])('stops the start if it is %s', async (state, change) => {
+      change(at(name));
+      expect(await start()).toEqual(refusal(`${at(name)} is ${state}`));
+    });
+  });
+
+  test('missing records are accepted with another storage node, or once the marker is deleted', async () => {
+    rmSync(at('records.sqlite'));
+    expect(await start('sqlite', false)).toEqual([]);
+    rmSync(at('records.sqlite.expected'));
+    expect(await start()).toEqual([]);
+  });
+});
+
+describe('with accounts in Cassandra', () => {
+  beforeEach(async () => {
+    const data = await openDataFolder(folder);
+    data.release();
+    await openCassandraSecrets(data.secretsFolder, '127.0.0.1');
+    mkdirSync(at('ring/data'), { recursive: true });
+    await expectKeyring(data, await currentKeyring());
+  });
+
+  test('a complete folder opens, also one of an earlier release', async () => {
+    expect(await start('cassandra')).toEqual([]);
+    rmSync(at('ring/keyring-check'));
+    expect(await start('cassandra')).toEqual([]);
+  });
+
+  test.each([KEYRING, 'secrets/ring-role-operator.json', 'ring/data'])('a missing %s stops the start', async (name) => {
+    rmSync(at(name), { recursive: true });
+    expect(await start('cassandra')).toEqual(refusal(at(name)));
+    expect(existsSync(at(name))).toBe(false);
+  });
+
+  test('another keyring stops the start', async () => {
+    replaceKeyring();
+    expect(await start('cassandra')).toEqual(refusal(`${at(KEYRING)} does not open the accounts`));
+  });
+
+  test('a start without --store cassandra warns that the accounts are not used', async () => {
+    expect(await start()).toEqual([expect.stringContaining('only used with the store cassandra')]);
+  });
+});
+
+test('a full disk exits with 75, so that the supervisor tries again', () => {
+  const error = Object.assign(new Error('full'), { code: 'ENOSPC', path: '/data/operators.json.0a1b2c.new' });
+  expect(startFailureOf(error)).toEqual({
+    exitCode: 75,
+    message: '/data/operators.json cannot be used: the disk is full (ENOSPC); free some space',
+  });
+});

@@ -1,0 +1,40 @@
+/** Tests the box's log output when it runs as a systemd service. */
+
+import { once } from 'node:events';
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
+import { openOutput } from '../../../app/box/output.ts';
+import { forkRole } from '../../../app/box/role-process.ts';
+
+let folder: string;
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'picl-idp-logs-'));
+  // systemd sets this variable.
+  process.env['LOGS_DIRECTORY'] = folder;
+});
+afterEach(() => {
+  delete process.env['LOGS_DIRECTORY'];
+  jest.restoreAllMocks();
+  rmSync(folder, { recursive: true });
+});
+
+test('writes the logs of the box and its child processes to one file, and nothing to stderr', async () => {
+  const print = jest.spyOn(process.stderr, 'write');
+  const { log, follow, ended } = await openOutput('/nowhere');
+  log.info('starting');
+  const program = 'test/app/box/children/logging.ts';
+  const child = forkRole({ program, settings: {}, nodeFlags: [], output: follow });
+  await once(child, 'exit');
+  await ended();
+  expect(readdirSync(folder)).toEqual([expect.stringMatching(/^\d{8}T\d{9}Z-\d+\.log$/)]);
+  const lines = readFileSync(join(folder, readdirSync(folder)[0] ?? ''), 'utf8')
+    .trimEnd()
+    .split('\n');
+  expect(lines.map((line) => JSON.parse(line))).toMatchObject([
+    { service: 'box', msg: 'starting' },
+    { service: 'keysigner', msg: 'stopping' },
+  ]);
+  expect(print).not.toHaveBeenCalled();
+});

@@ -1,0 +1,136 @@
+/** The box as a system service: its own user, a read-only checkout, a group-writable volume, mounted secrets, and commands under sudo. Needs root. */
+
+import { execFileSync } from 'node:child_process';
+import {
+  chmodSync,
+  chownSync,
+  lstatSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeAll, expect, jest, test } from '@jest/globals';
+import { findPorts } from '../../../app/box/ports.ts';
+import { runAsService, type ServiceRun } from './children/system-service.ts';
+
+jest.setTimeout(240_000);
+
+const USER = 61_234;
+const AS_USER = ['setpriv', `--reuid=${USER}`, `--regid=${USER}`, '--clear-groups'];
+
+let folder: string;
+let data: string;
+let box: ServiceRun | undefined;
+
+beforeAll(() => {
+  folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
+  chmodSync(folder, 0o755);
+  data = join(folder, 'volume');
+  for (const path of [data, join(folder, 'tmp')]) {
+    mkdirSync(path);
+    chownSync(path, 0, USER);
+    chmodSync(path, 0o2770);
+  }
+});
+afterEach(() => box?.stop());
+afterAll(() => rmSync(folder, { recursive: true }));
+
+/** The user can write neither the checkout nor a home folder. */
+async function start(parameters: readonly string[] = [], wrapper = AS_USER): Promise<ServiceRun> {
+  const env = { HOME: '/nonexistent', TMPDIR: join(folder, 'tmp') };
+  const all = ['--data', data, '--port', '0', '--mail-port', '0', ...parameters];
+  box = await runAsService(all, { wrapper, env: wrapper === AS_USER ? env : {} });
+  return box;
+}
+
+async function post({ url, output }: ServiceRun, route: 'create' | 'login'): Promise<number> {
+  if (url === undefined) throw new Error(output());
+  const body = JSON.stringify({ email: 'ana@example.org', authPW: 'ab'.repeat(32) });
+  const headers = { 'content-type': 'application/json' };
+  return (await fetch(`${url}/v1/account/${route}`, { method: 'POST', headers, body })).status;
+}
+
+const asRoot = (...words: string[]) =>
+  execFileSync(process.execPath, ['bin/picl-idp.cjs', ...words], { stdio: 'pipe' });
+const filesOfRoot = () =>
+  readdirSync(data, { recursive: true, encoding: 'utf8' }).filter((name) => lstatSync(join(data, name)).uid !== USER);
+
+test('a first start works on a group-writable volume, from a read-only checkout', async () => {
+  expect(await post(await start(), 'create')).toBe(200);
+  expect(statSync(data).mode & 0o7777).toBe(0o2770);
+  expect(statSync(join(data, 'accounts.sqlite')).mode & 0o777).toBe(0o600);
+});
+
+test('commands that root runs leave every file to the service', async () => {
+  const running = await start();
+  const node = /^storage (\S+)$/m.exec(running.output())?.[1] ?? '';
+  asRoot('secrets', 'rotate', node, '--in', '0', '--data', data);
+  asRoot('nodes', 'add', `${node}/other`, '--capacity', '1', '--data', data);
+  await running.stop();
+  asRoot('keys', 'prepare', '--file', join(data, 'secrets/key-set.json'));
+  asRoot('keys', 'create', '--file', join(data, 'secrets/spare.json'));
+  asRoot('migrate', '--store', 'sqlite', '--file', join(data, 'accounts.sqlite'), '--dry-run');
+  expect(filesOfRoot()).toEqual([]);
+  for (const name of ['accounts.sqlite', 'new.sqlite'])
+    asRoot('migrate', '--store', 'sqlite', '--file', join(data, name));
+  expect(filesOfRoot()).toEqual([]);
+});
+
+test('a start by root leaves every file to the service, even if it is killed', async () => {
+  for (const name of ['logs', 'secrets/webhead-dbwriter.json']) rmSync(join(data, name), { recursive: true });
+  const running = await start([], []);
+  expect(await post(running, 'login')).toBe(200);
+  process.kill(running.pid, 'SIGKILL');
+  await running.stop();
+  expect(filesOfRoot()).toEqual([]);
+  expect(await post(await start(), 'login')).toBe(200);
+});
+
+test('secret files of root with modes 0440 and 0444 work, in UTF-16 too', async () => {
+  const [keyring, login] = [join(folder, 'keyring.json'), join(folder, 'login.json')];
+  renameSync(join(data, 'secrets/sealing-keyring.json'), keyring);
+  symlinkSync(keyring, join(data, 'secrets/sealing-keyring.json'));
+  chownSync(keyring, 0, USER);
+  chmodSync(keyring, 0o440);
+  writeFileSync(login, Buffer.from('\uFEFF{"username":"a","password":"b"}', 'utf16le'));
+  chmodSync(login, 0o444);
+  const { smtp } = await findPorts({ smtp: 0 });
+  expect(await post(await start(['--smtp', `127.0.0.1:${smtp}`, '--smtp-login', login]), 'login')).toBe(200);
+});
+
+test.each(['box.writer', 'accounts.sqlite', 'secrets', 'secrets/key-set.json'])(
+  'a start that may not use %s exits with 78, and names the owner and the fix',
+  async (name) => {
+    const path = join(data, name);
+    chownSync(path, 0, 0);
+    const { exitCode, output } = await start();
+    chownSync(path, USER, USER);
+    expect(output()).toMatch(
+      new RegExp(`^[^\\n]*permission denied.*${path} has owner 0:0 .*chown it to uid ${USER}.*\\n$`),
+    );
+    expect(exitCode).toBe(78);
+  },
+);
+
+test('a first start on a full disk exits with 75, and says so', async () => {
+  const fill = 'mount -t tmpfs -o size=64k none "$0" && head -c 65536 /dev/zero > "$0/filler" && exec "$@"';
+  const { exitCode, output } = await start([], ['unshare', '--mount', 'sh', '-c', fill, data]);
+  expect([exitCode, output()]).toEqual([75, expect.stringMatching(/^[^\n]*disk[^\n]* full[^\n]*\n$/)]);
+});
+
+test('a read-only data folder exits with 78, and says so', async () => {
+  const protect = 'mount -t tmpfs -o ro none "$0" && exec "$@"';
+  const { exitCode, output } = await start([], ['unshare', '--mount', 'sh', '-c', protect, data]);
+  expect([exitCode, output()]).toEqual([78, expect.stringContaining('the file system is read-only')]);
+});
+
+test('an unknown option exits with 64, which the documented unit does not restart', async () => {
+  expect((await start(['--prodution'])).exitCode).toBe(64);
+});

@@ -1,0 +1,125 @@
+/** Tests the box's startup warnings and its checks of secret files. */
+
+import { chmodSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, test } from '@jest/globals';
+import { storageNodeOf } from '../../../app/box/built-in-storage.ts';
+import { openDataFolder } from '../../../app/box/data-folder.ts';
+import { readBox, type StartRequest } from '../../../app/box/options.ts';
+import { startWarnings } from '../../../app/box/start-warnings.ts';
+import { SecretUnavailable } from '../../../app/platform/secrets.ts';
+
+const PRODUCTION = [
+  ...['--production', '--public-url', 'https://accounts.example.org', '--ses', 'us-east-1'],
+  ...['--sender', 'accounts@example.org'],
+];
+
+const DEFAULT_NODE = 'http://127.0.0.1:8000';
+const EMPTY_HISTORY = { hasRecords: false, addresses: [] as readonly string[], people: new Map<string, number>() };
+
+/** Returns the warnings, and asserts that each starts with an option or variable name. */
+function warningsOf(
+  request: StartRequest,
+  {
+    isStoragePortTaken,
+    before = EMPTY_HISTORY,
+  }: { readonly isStoragePortTaken: boolean; readonly before?: typeof EMPTY_HISTORY },
+): readonly string[] {
+  const config = readBox(request);
+  const warnings = startWarnings(request, config, {
+    publicUrl: config.BOX_PUBLIC_URL ?? 'http://127.0.0.1:9000',
+    tokensUrl: config.BOX_TOKEN_URL ?? (config.BOX_PRODUCTION ? undefined : 'http://127.0.0.1:9002'),
+    storageNode: storageNodeOf(config, isStoragePortTaken ? 0 : 8000),
+    isStoragePortTaken,
+    storagePort: isStoragePortTaken || config.BOX_STORAGE_NODE !== undefined ? 0 : (config.BOX_STORAGE_PORT ?? 8000),
+    storageBefore: before,
+  });
+  for (const warning of warnings) expect(warning).toMatch(/^(--[a-z-]+|BOX_[A-Z_]+): .{20}/);
+  return warnings;
+}
+const warnedSettings = (parameters: readonly string[], environment: StartRequest['environment'] = {}) =>
+  warningsOf({ parameters, environment }, { isStoragePortTaken: false }).map((warning) => warning.replace(/:.*/, ''));
+
+test.each([
+  [
+    ['--public-url', 'http://accounts.home:9000'],
+    ['--public-url', '--storage-url'],
+  ],
+  [
+    ['--public-url', 'http://192.168.1.9:9000', '--token-url', 'http://192.168.1.9:9002'],
+    ['--public-url', '--token-url', '--storage-url'],
+  ],
+  [
+    ['--listen', '0.0.0.0'],
+    ['--public-url', '--listen', '--storage-url'],
+  ],
+  [
+    ['--listen', '192.168.1.9', '--https'],
+    ['--listen', '--storage-url'],
+  ],
+  [PRODUCTION, ['--token-url']],
+  [
+    [...PRODUCTION, '--token-port', '9002', '--storage-node', 'https://s.example.org'],
+    ['--token-url', '--token-port', '--storage-node'],
+  ],
+])('%j warns about %j', (parameters, settings) => {
+  expect(warnedSettings(parameters)).toEqual(settings);
+});
+
+test.each([
+  [[]],
+  [['--public-url', 'http://localhost:9000']],
+  [['--public-url', 'http://accounts.localhost:9000']],
+  [['--public-url', 'http://[::1]:9000']],
+  [[...PRODUCTION, '--listen', '0.0.0.0', '--token-url', 'https://tokens.example.org']],
+  [['--storage-node', 'http://127.0.0.1:8000']],
+  [['--listen', '192.168.1.9', '--smtp', 'localhost', '--storage-url', 'http://192.168.1.9:8000']],
+])('%j produces no warnings', (parameters) => expect(warnedSettings(parameters)).toEqual([]));
+
+test.each([
+  [[], 'users are sent to that program for their data, at http://127.0.0.1:8000'],
+  [[...PRODUCTION, '--token-url', 'https://tokens.example.org'], 'users cannot sync yet'],
+])('%j explains the consequence of a busy storage port', (parameters, meaning) => {
+  expect(warningsOf({ parameters, environment: {} }, { isStoragePortTaken: true })).toEqual([
+    expect.stringMatching(new RegExp(`^--storage-port: .*${meaning}`)),
+  ]);
+});
+
+test('a box with Sync data advises freeing the storage port', () => {
+  const before = { hasRecords: true, addresses: [DEFAULT_NODE], people: new Map([[DEFAULT_NODE, 3]]) };
+  expect(warningsOf({ parameters: [], environment: {} }, { isStoragePortTaken: true, before })).toEqual([
+    expect.stringMatching(/^--storage-port: .*stop that program/),
+  ]);
+});
+
+test("warns when a new storage service takes over an external server's address", () => {
+  const before = { ...EMPTY_HISTORY, people: new Map([[DEFAULT_NODE, 3]]) };
+  const warnings = (parameters: readonly string[], changes = {}) =>
+    warningsOf({ parameters, environment: {} }, { isStoragePortTaken: false, before: { ...before, ...changes } });
+  expect(warnings([])).toEqual([
+    expect.stringMatching(/^--storage-node: .*users have stored.*with --storage-node http:\S+:8000$/),
+  ]);
+  expect(warnings(['--storage-node', DEFAULT_NODE])).toEqual([]);
+  expect(warnings([], { hasRecords: true, addresses: [DEFAULT_NODE] })).toEqual([]);
+  expect(warnings([], { people: new Map([[DEFAULT_NODE, 0]]) })).toEqual([]);
+});
+
+test('lists the variables that are ignored because options were given', () => {
+  expect(warnedSettings(['--port', '0'], { BOX_PUBLIC_URL: 'https://accounts.example.org', PATH: '/bin' })).toEqual([
+    'BOX_PUBLIC_URL',
+  ]);
+});
+
+test('makes a world-readable secret private, and rejects a corrupt one', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
+  (await openDataFolder(folder)).release();
+  const secret = join(folder, 'secrets/token-signing.json');
+  chmodSync(secret, 0o644);
+  (await openDataFolder(folder)).release();
+  expect(statSync(secret).mode & 0o777).toBe(0o600);
+  rmSync(secret);
+  writeFileSync(secret, 'x'.repeat(70_000));
+  await expect(openDataFolder(folder)).rejects.toThrow(SecretUnavailable);
+  rmSync(folder, { recursive: true });
+});

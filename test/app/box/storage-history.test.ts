@@ -1,0 +1,48 @@
+/** Tests reading the storage history from the box's databases at startup. */
+
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { readStorageHistory } from '../../../app/box/storage-history.ts';
+import { rememberAddress } from '../../../app/services/syncstorage/store/addresses.ts';
+import { openRecords } from '../../../app/services/syncstorage/store/database.ts';
+import { openEmbedded } from '../storage/sql/temporary.ts';
+
+const [FIRST, SECOND] = ['http://127.0.0.1:8000', 'http://127.0.0.1:8001'] as const;
+const nodeSecrets = { kind: 'listed' as const, nodes: {} };
+
+let folder: string;
+let files: Parameters<typeof readStorageHistory>[0];
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'picl-idp-before-'));
+  files = { recordsFile: join(folder, 'records.sqlite'), sqliteFile: join(folder, 'accounts.sqlite') };
+});
+afterEach(() => rmSync(folder, { recursive: true }));
+
+test('returns an empty history for a new box and creates no files', () => {
+  const nothing = { nodeSecrets, hasRecords: false, addresses: [], people: new Map() };
+  expect(readStorageHistory(files, nodeSecrets)).toEqual(nothing);
+  expect(readStorageHistory(files, nodeSecrets)).toEqual(nothing);
+});
+
+test('lists the most recent address last, even if it was used before', () => {
+  const database = openRecords(files.recordsFile);
+  for (const address of [FIRST, SECOND, FIRST]) rememberAddress(database, address);
+  database.close();
+  expect(readStorageHistory(files, nodeSecrets)).toMatchObject({ hasRecords: true, addresses: [SECOND, FIRST] });
+});
+
+test('counts users per node', async () => {
+  const store = openEmbedded(files.sqliteFile);
+  await store.addNode('sync-1.5', { node: FIRST, capacity: 10 });
+  const user = { service: 'sync-1.5', email: 'a@accounts.example' };
+  await store.assignUser(user, { seen: undefined, claims: { generation: 1n, keysChangedAt: 1n, clientState: 'aa' } });
+  await store.close();
+  expect(readStorageHistory(files, nodeSecrets).people).toEqual(new Map([[FIRST, 1]]));
+});
+
+test('ignores corrupt databases', () => {
+  for (const file of Object.values(files)) writeFileSync(file, 'x'.repeat(5000));
+  expect(readStorageHistory(files, nodeSecrets)).toMatchObject({ hasRecords: true, addresses: [], people: new Map() });
+});

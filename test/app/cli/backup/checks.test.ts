@@ -1,0 +1,134 @@
+/** `picl-idp backup` succeeds only with data that can be restored, and `--verify` applies the same checks to a file. */
+
+import { existsSync } from 'node:fs';
+import { mkdir, open, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { packFiles } from '../../../../app/cli/backup/archive.ts';
+import { writeManifest } from '../../../../app/cli/backup/manifest.ts';
+import { createKeyring } from '../../../../app/services/dbwriter/keyring.ts';
+import { command, fillRecords } from '../../../support/cli/backups.ts';
+import { makeStoppedBox, type StoppedBox, testFolder } from '../../../support/cli/stopped-box.ts';
+import { accountOf } from '../../storage/records.ts';
+
+const KEYRING = 'secrets/sealing-keyring.json';
+const SIGNING = 'secrets/token-signing.json';
+const PAGE_BYTES = 4096;
+
+let folder: Awaited<ReturnType<typeof testFolder>>;
+let box: StoppedBox;
+let file: string;
+beforeEach(async () => {
+  folder = await testFolder();
+  file = join(folder.path, 'box.tar.gz');
+  box = await makeStoppedBox(join(folder.path, 'data'));
+  fillRecords(box, (await box.addAccount(accountOf(1))).uid);
+});
+afterEach(() => folder.remove());
+
+const at = (name: string) => join(box.folder, name);
+const backUp = () => command('backup', file, '--data', box.folder);
+const restore = (to: string) => command('restore', file, '--data', to, '--json');
+const failure = (pattern: RegExp) => ({ code: 1, stdout: '', stderr: expect.stringMatching(pattern) });
+
+async function zeroLastPage(name: string): Promise<void> {
+  const handle = await open(at(name), 'r+');
+  await handle.write(Buffer.alloc(PAGE_BYTES), 0, PAGE_BYTES, (await handle.stat()).size - PAGE_BYTES);
+  await handle.close();
+}
+
+function execute(name: string, sql: string): void {
+  const database = new DatabaseSync(at(name));
+  database.exec(sql);
+  database.close();
+}
+
+/** Archives the folder without any check, as release 3c2abfa did. */
+async function packUnchecked(): Promise<void> {
+  const secrets = (await readdir(at('secrets'))).map((name) => `secrets/${name}`);
+  const names = ['accounts.sqlite', 'records.sqlite', ...secrets];
+  await writeManifest(box.folder, { id: 'a'.repeat(32), madeAt: 0, names });
+  await writeFile(file, packFiles(box.folder, { names: [...names, 'contents.json'], onBytes: () => undefined }));
+}
+
+test.each<[string, () => unknown, RegExp]>([
+  ['a damaged page of the accounts', () => zeroLastPage('accounts.sqlite'), /accounts\.sqlite is damaged/],
+  ['a damaged page of the records', () => zeroLastPage('records.sqlite'), /records\.sqlite is damaged/],
+  ['emptied records', () => writeFile(at('records.sqlite'), ''), /records\.sqlite is damaged: it is empty/],
+  ['records of a newer release', () => execute('records.sqlite', 'PRAGMA user_version = 99'), /newer release/],
+  ['a view in a database', () => execute('accounts.sqlite', 'CREATE VIEW v AS SELECT 1'), /not a database of picl/],
+  ['no keyring', () => rm(at(KEYRING)), /sealing-keyring\.json is missing/],
+  ["another box's keyring", () => writeFile(at(KEYRING), JSON.stringify(createKeyring())), /opens none of the 1 acc/],
+  ['no node secrets', () => rm(at(SIGNING)), /token-signing\.json is missing/],
+  ['a truncated secret', () => writeFile(at('secrets/webhead-dbwriter.json'), '{'), /dbwriter\.json is damaged/],
+])('a folder with %s is not backed up, and its archive fails verification', async (_what, damage, reason) => {
+  await damage();
+  await expect(backUp()).rejects.toMatchObject(failure(reason));
+  expect(await readdir(folder.path)).toEqual(['data']);
+  await packUnchecked();
+  await expect(command('backup', '--verify', file)).rejects.toMatchObject(failure(reason));
+});
+
+test.each(['records.sqlite', 'https', KEYRING])(
+  'a folder whose %s links to a missing volume is not backed up',
+  async (name) => {
+    await rm(at(name), { force: true });
+    await symlink(join(folder.path, 'volume', name), at(name));
+    await expect(backUp()).rejects.toMatchObject(failure(/is a link to .*volume.*, which does not exist/));
+  },
+);
+
+test('a folder that has lost its records is not backed up', async () => {
+  await writeFile(at('records.sqlite.expected'), '');
+  await rm(at('records.sqlite'));
+  await expect(backUp()).rejects.toMatchObject(failure(/records\.sqlite is missing/));
+});
+
+test('a backup of a box without a storage service says that it has no Sync data', async () => {
+  await rm(at('records.sqlite'));
+  expect((await backUp()).stdout).toMatch(/no Sync data\. Users whose data is on other storage servers: 1\./);
+});
+
+test('with an account that the keyring does not open, the backup fails but is kept for the other accounts', async () => {
+  await box.withAccounts((store) => store.createAccount(accountOf(2), { replacesUid: undefined, events: [] }));
+  await expect(backUp()).rejects.toMatchObject(failure(/was written to .* does not open 1 of 2 accounts/));
+  await expect(command('backup', '--verify', file)).rejects.toMatchObject(failure(/does not open 1 of 2/));
+  const warnings = [expect.stringMatching(/cannot sign in: 1\./)];
+  expect(JSON.parse((await restore(box.folder)).stdout)).toMatchObject({ accounts: 'kept', warnings });
+});
+
+test('verification reports what a backup has, and needs no data folder', async () => {
+  await backUp();
+  await rm(box.folder, { recursive: true });
+  const { stdout } = await command('backup', '--verify', file, '--json');
+  const summary = { accounts: 1, unopenedAccounts: 0, syncUsers: 1, hasRecords: true };
+  expect(JSON.parse(stdout)).toEqual({ file, madeAt: expect.stringMatching(/Z$/), ...summary });
+  expect((await command('backup', '--verify', file)).stdout).toMatch(/can be restored\..* accounts: 1; Sync users: 1/);
+});
+
+test('an unchecked backup with a damaged database is not restored', async () => {
+  await zeroLastPage('records.sqlite');
+  await packUnchecked();
+  const other = join(folder.path, 'other');
+  await expect(restore(other)).rejects.toMatchObject(failure(/cannot be restored: records\.sqlite is damaged/));
+  expect(existsSync(join(other, 'accounts.sqlite'))).toBe(false);
+});
+
+test('an unchecked backup without its keyring is restored once the folder has a copy of that', async () => {
+  const keyring = await readFile(at(KEYRING));
+  await rm(at(KEYRING));
+  await packUnchecked();
+  const other = join(folder.path, 'other');
+  await expect(restore(other)).rejects.toMatchObject(failure(/no usable secrets\/sealing-keyring\.json: put a copy/));
+  await mkdir(join(other, 'secrets'));
+  await writeFile(join(other, KEYRING), keyring);
+  expect(JSON.parse((await restore(other)).stdout)).toMatchObject({ accounts: 'restored', warnings: [] });
+  expect((await stat(join(other, 'accounts.sqlite'))).size).toBeGreaterThan(0);
+});
+
+test('a backup is recognized after a power failure cut off the id before it', async () => {
+  await writeFile(at('backups'), '0123');
+  await backUp();
+  expect(JSON.parse((await restore(box.folder)).stdout)).toMatchObject({ accounts: 'kept' });
+});

@@ -1,0 +1,65 @@
+/** Tests the in-memory signing backend and its key validation. */
+
+import { generateKeyPairSync } from 'node:crypto';
+import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, test } from '@jest/globals';
+import { readSigningKeys, signingKeysInMemory } from '../../../../app/services/keysigner/signing-keys.ts';
+import { RFC_KEY_SET, RFC_SIGNATURE } from '../../../support/rfc7515-key.ts';
+
+const [current] = RFC_KEY_SET.keys;
+if (current === undefined) throw new RangeError('the set has one key');
+
+const pems = (modulusLength: number) =>
+  generateKeyPairSync('rsa', {
+    modulusLength,
+    publicKeyEncoding: { type: 'spki', format: 'pem' },
+    privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+  });
+
+test('reproduces the RFC 7515 signature', async () =>
+  expect(await signingKeysInMemory(RFC_KEY_SET).sign(RFC_SIGNATURE.signingInput)).toBe(RFC_SIGNATURE.signature));
+
+test('publishes the signing key first, regardless of its position in the set', () => {
+  const previous = { ...current, kid: 'older', state: 'previous' as const, privateKeyPem: undefined };
+  const keys = signingKeysInMemory({ keys: [previous, current] });
+  expect(keys.kid()).toBe('rfc7515-a2');
+  expect(keys.published().map(({ kid }) => kid)).toEqual(['rfc7515-a2', 'older']);
+});
+
+test('rejects a mismatched private key', () => {
+  const { privateKey: privateKeyPem } = pems(2048);
+  expect(() => signingKeysInMemory({ keys: [{ ...current, privateKeyPem }] })).toThrow(
+    'the public and private keys of rfc7515-a2 do not match',
+  );
+});
+
+test('rejects a short key even if it is only published', () => {
+  const { privateKey: privateKeyPem, publicKey: publicKeyPem } = pems(1024);
+  const short = { ...current, kid: 'short', privateKeyPem, publicKeyPem };
+  expect(() => signingKeysInMemory({ keys: [short] })).toThrow(
+    'key short has 1024 bits, expected RSA with at least 2048',
+  );
+  expect(() => signingKeysInMemory({ keys: [current, { ...short, state: 'next' }] })).toThrow(
+    'key short has 1024 bits',
+  );
+});
+
+test('reads only an owner-only key file, and reports errors without key material', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
+  const file = join(folder, 'keys.json');
+  try {
+    await writeFile(file, JSON.stringify(RFC_KEY_SET), { mode: 0o600 });
+    expect((await readSigningKeys(`file:${file}`)).kid()).toBe('rfc7515-a2');
+    await chmod(file, 0o644);
+    await expect(readSigningKeys(`file:${file}`)).rejects.toThrow('has mode 644, allowed: 600 or 400');
+    await chmod(file, 0o600);
+    await writeFile(file, JSON.stringify({ keys: [{ ...current, state: 'next' }] }));
+    await expect(readSigningKeys(`file:${file}`)).rejects.toThrow(/does not match its schema: keys \(custom\)$/);
+    await writeFile(file, current.privateKeyPem ?? '');
+    await expect(readSigningKeys(`file:${file}`)).rejects.toThrow(/keys\.json is not JSON: expected /);
+  } finally {
+    await rm(folder, { recursive: true });
+  }
+});

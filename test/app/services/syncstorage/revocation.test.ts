@@ -1,0 +1,105 @@
+/** What the storage service rejects although the Hawk MAC is right: another body than the signed one, and uploads of revoked uids. */
+
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import type { FastifyRequest } from 'fastify';
+import { prepareRestoredRecords } from '../../../../app/cli/backup/records.ts';
+import { writeHawkHeader } from '../../../../app/platform/hawk/header.ts';
+import { hawkMac, hawkPayloadHash } from '../../../../app/platform/hawk/mac.ts';
+import { createAuthentication } from '../../../../app/services/syncstorage/authentication.ts';
+import { openRecords } from '../../../../app/services/syncstorage/store/database.ts';
+import { createRevokedUsers } from '../../../../app/services/syncstorage/store/revoked-users.ts';
+import {
+  authorizationOf,
+  NODE,
+  openStorageService,
+  SECRET,
+  START,
+  type StorageService,
+  tokenOf,
+} from './support/storage-service.ts';
+
+let service: StorageService;
+beforeEach(() => {
+  service = openStorageService();
+});
+afterEach(() => service.close());
+
+const revokedUsers = () => createRevokedUsers(service.database, () => service.clock.ms / 10);
+
+test('a header with a payload hash is valid for that body only, and one without for any', async () => {
+  const { id, key } = tokenOf({ uid: 7 });
+  const [resource, signed] = ['/1.5/7/storage/forms/a', '{"payload":"sïgned"}'];
+  const put = async (payload: string, hash: string | undefined) => {
+    const artifacts = {
+      method: 'PUT',
+      resource,
+      host: 'storage.example.org',
+      port: 8000,
+      ts: START / 1000,
+      nonce: 'n',
+      hash,
+    };
+    const authorization = writeHawkHeader({ ...artifacts, id, mac: hawkMac(Buffer.from(key), artifacts) });
+    const headers = { authorization, 'content-type': 'application/json; charset=utf-8' };
+    return (await service.app.inject({ method: 'PUT', url: resource, headers, payload })).statusCode;
+  };
+  const hash = hawkPayloadHash('application/json', signed);
+  expect([await put(signed, hash), await put('{"payload":"other"}', hash)]).toEqual([200, 401]);
+  expect((await service.user(7)('GET', '/storage/forms/a')).json).toMatchObject({ payload: 'sïgned' });
+  expect(await put('{"payload":"other"}', undefined)).toBe(200);
+});
+
+test('a revoked uid can read and delete, but not upload', async () => {
+  const secrets = async () => [{ node: NODE, secret: SECRET }];
+  const revoked = revokedUsers();
+  const authenticate = createAuthentication({
+    secrets: { current: secrets, renewed: secrets },
+    revoked,
+    now: () => START,
+  });
+  const outcomes = (uid: number) =>
+    Promise.all(
+      ['GET', 'DELETE', 'PUT', 'POST'].map((method) => {
+        const url = `/1.5/${uid}/storage/forms`;
+        const headers = { authorization: authorizationOf(tokenOf({ uid }), { method, resource: url }) };
+        return authenticate({ headers, raw: { method, url } } as FastifyRequest).catch(({ statusCode }) => statusCode);
+      }),
+    );
+  expect(await outcomes(7)).toEqual([7, 7, 7, 7]);
+  revoked.add([7]);
+  expect([await outcomes(7), await outcomes(8)]).toEqual([
+    [7, 7, 401, 401],
+    [8, 8, 8, 8],
+  ]);
+});
+
+test('a revocation frees the open batches of its uid, and is forgotten once no token can be left', async () => {
+  for (const uid of [7, 8])
+    await service.user(uid)('POST', '/storage/forms?batch=true', { body: [{ id: 'a', payload: 'x' }] });
+  revokedUsers().add([7]);
+  while (service.clean());
+  expect(service.database.prepare('SELECT uid FROM batches').all()).toEqual([{ uid: 8 }]);
+  service.clock.ms += 25 * 3_600_000;
+  revokedUsers().add([8]);
+  expect(revokedUsers().has(7)).toBe(true);
+  service.clock.ms += 2 * 3_600_000;
+  revokedUsers().add([9]);
+  expect([7, 8, 9].map(revokedUsers().has)).toEqual([false, true, true]);
+});
+
+test.each([true, false])('a restore keeps later revocations if it keeps the accounts: %s', (keepsAccounts) => {
+  const folder = mkdtempSync(join(tmpdir(), 'picl-idp-revocation-'));
+  try {
+    const [file, newerFile] = [join(folder, 'backup.sqlite'), join(folder, 'newer.sqlite')];
+    revokedUsers().add([7]);
+    service.database.prepare('VACUUM INTO ?').run(newerFile);
+    prepareRestoredRecords({ file, newerFile, keepsAccounts, users: [], now: START / 10 });
+    using restored = openRecords(file);
+    expect(createRevokedUsers(restored, () => START / 10).has(7)).toBe(keepsAccounts);
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
+});

@@ -1,0 +1,142 @@
+/** An in-process storage service with a fake clock, and helpers that send signed requests to it. */
+
+import { pino } from 'pino';
+import { createTokenSigner, type ServiceToken } from '../../../../../app/domain/assignments/service-token.ts';
+import { writeHawkHeader } from '../../../../../app/platform/hawk/header.ts';
+import { hawkMac } from '../../../../../app/platform/hawk/mac.ts';
+import { createAuthentication } from '../../../../../app/services/syncstorage/authentication.ts';
+import { createStorageServer } from '../../../../../app/services/syncstorage/server.ts';
+import type { ServiceCalls } from '../../../../../app/services/syncstorage/service-calls.ts';
+import { rememberAddress } from '../../../../../app/services/syncstorage/store/addresses.ts';
+import { createBatches } from '../../../../../app/services/syncstorage/store/batches.ts';
+import { createCleaner } from '../../../../../app/services/syncstorage/store/cleaner.ts';
+import { openRecords } from '../../../../../app/services/syncstorage/store/database.ts';
+import { createStorageHealth } from '../../../../../app/services/syncstorage/store/health.ts';
+import { createStorageReader } from '../../../../../app/services/syncstorage/store/reader.ts';
+import { createStorageWriter } from '../../../../../app/services/syncstorage/store/writer.ts';
+
+export const NODE = 'http://storage.example.org:8000';
+export const SECRET = '0123456789abcdef0123456789abcdef';
+/** The initial time of the fake clock, in ms since the epoch. */
+export const START = 1_700_000_000_000;
+
+export interface StorageResponse {
+  readonly status: number;
+  readonly headers: Readonly<Record<string, string | string[] | number | undefined>>;
+  readonly text: string;
+  readonly json: unknown;
+}
+
+/** Sends a signed request to a path under the user's endpoint, such as `/info/collections`. */
+export type SendRequest = (
+  method: 'GET' | 'PUT' | 'POST' | 'DELETE' | 'PATCH',
+  path: string,
+  options?: { readonly body?: unknown; readonly headers?: Readonly<Record<string, string>> },
+) => Promise<StorageResponse>;
+
+interface ServiceOptions {
+  /** The per-user quota. */
+  readonly quotaBytes?: number;
+  /** The database file. Defaults to an in-memory database, which is much faster. */
+  readonly file?: string;
+  /** The address of the node. */
+  readonly node?: string;
+  /** The node's former address. */
+  readonly earlierNode?: string;
+  /** Enables the internal API for dbwriters. */
+  readonly serviceCalls?: ServiceCalls;
+  /** Receives the log lines. */
+  readonly lines?: string[];
+}
+
+export function openStorageService(options: ServiceOptions = {}) {
+  const { quotaBytes, file = ':memory:', node = NODE, earlierNode = node, serviceCalls, lines } = options;
+  const database = openRecords(file, { finishesCommits: false });
+  const clock = { ms: START };
+  const secrets = [SECRET];
+  rememberAddress(database, earlierNode);
+  const addresses = rememberAddress(database, node);
+  const nodeSecrets = async () => addresses.flatMap((address) => secrets.map((secret) => ({ node: address, secret })));
+  const now = () => Math.floor(clock.ms / 10);
+  const cleaner = createCleaner(database, now);
+  const writer = createStorageWriter(database, now);
+  const app = createStorageServer({
+    log: lines === undefined ? pino({ enabled: false }) : pino({}, { write: (line) => void lines.push(line) }),
+    authenticate: createAuthentication({
+      secrets: { current: nodeSecrets, renewed: nodeSecrets },
+      now: () => clock.ms,
+    }),
+    reader: createStorageReader(database, now),
+    writer,
+    batches: createBatches(database, now),
+    cleaner,
+    boundGarbage: () => undefined,
+    health: createStorageHealth(database, { now: () => clock.ms }),
+    quotaBytes,
+    addresses,
+    serviceCalls,
+    now: () => clock.ms,
+    drainMs: 0,
+  });
+  return {
+    app,
+    clock,
+    secrets,
+    database,
+    writer,
+    clean: cleaner.clean,
+    user: (uid: number): SendRequest => userOf(uid, { app, clock }),
+    close: async () => {
+      await app.close();
+      database.close();
+    },
+  };
+}
+
+export type StorageService = ReturnType<typeof openStorageService>;
+
+function userOf(uid: number, { app, clock }: Pick<StorageService, 'app' | 'clock'>): SendRequest {
+  const token = tokenOf({ uid });
+  return async (method, path, { body, headers = {} } = {}) => {
+    const url = `/1.5/${uid}${path}`;
+    const response = await app.inject({
+      method,
+      url,
+      headers: {
+        authorization: authorizationOf(token, { method, resource: url, ts: Math.floor(clock.ms / 1000) }),
+        ...(body === undefined ? {} : { 'content-type': 'application/json' }),
+        ...headers,
+      },
+      ...(body === undefined ? {} : { payload: typeof body === 'string' ? body : JSON.stringify(body) }),
+    });
+    const text = response.body;
+    return {
+      status: response.statusCode,
+      headers: response.headers,
+      text,
+      get json() {
+        return JSON.parse(text) as unknown;
+      },
+    };
+  };
+}
+
+/** Issues a token for the test node. `payload` overrides the defaults. */
+export function tokenOf(payload: Readonly<Record<string, unknown>>, secret = SECRET): ServiceToken {
+  return createTokenSigner(secret)({ node: NODE, expires: START / 1000 + 1_000_000_000, salt: 'a1b2c3', ...payload });
+}
+
+interface Signed {
+  readonly method: string;
+  readonly resource: string;
+  readonly host?: string;
+  readonly port?: number;
+  /** Seconds since the epoch. */
+  readonly ts?: number;
+}
+
+/** Builds the Hawk Authorization header for a request. */
+export function authorizationOf({ id, key }: ServiceToken, signed: Signed): string {
+  const artifacts = { host: 'storage.example.org', port: 8000, ts: START / 1000, nonce: 'j4h3g2', ...signed };
+  return writeHawkHeader({ ...artifacts, id, mac: hawkMac(Buffer.from(key), artifacts) });
+}

@@ -1,0 +1,58 @@
+/** Tests the pages' paths and security headers. */
+
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
+
+const BROWSER = { accept: 'text/html,application/xhtml+xml,*/*;q=0.8' };
+
+let accounts: AccountsService;
+beforeAll(async () => {
+  accounts = await startAccountsService();
+});
+afterAll(() => accounts.close());
+
+test.each([
+  ...['/', '/?context=oauth_webchannel_v1&action=email', '/authorization?client_id=1', '/oauth', '/oauth/force_auth'],
+  ...[
+    '/signin',
+    '/settings',
+    '/settings/clients',
+    '/connect_another_device',
+    '/pair',
+    '/pages/',
+    '/pages/reset_password',
+  ],
+])('%s is a page that forbids framing, cross-origin resources and referrers', async (url) => {
+  const { statusCode, headers, body } = await accounts.app.inject({ url, headers: BROWSER });
+  expect([statusCode, headers['content-type']]).toEqual([200, 'text/html; charset=utf-8']);
+  expect(headers).toMatchObject({
+    'x-frame-options': 'DENY',
+    'referrer-policy': 'no-referrer',
+    'cache-control': 'no-store',
+    'cross-origin-opener-policy': 'same-origin',
+  });
+  const policy = new Map(
+    String(headers['content-security-policy'])
+      .split('; ')
+      .map((rule) => [rule.split(' ')[0], rule.split(' ').slice(1).join(' ')]),
+  );
+  for (const name of ['default-src', 'frame-ancestors', 'base-uri', 'form-action'])
+    expect(policy.get(name)).toBe("'none'");
+  for (const name of ['script-src', 'style-src', 'connect-src', 'img-src']) expect(policy.get(name)).toBe("'self'");
+  // The query string is never reflected.
+  expect(body).not.toContain('client_id');
+});
+
+test('the root returns version JSON to non-browser clients', async () => {
+  const { body, headers } = await accounts.app.inject({ url: '/', headers: { accept: '*/*' } });
+  expect(JSON.parse(body)).toHaveProperty('version');
+  expect(headers['vary']).toContain('accept');
+});
+
+test('assets are gzipped if the client accepts it', async () => {
+  const url = '/pages/assets/avatar.svg';
+  const packed = await accounts.app.inject({ url, headers: { 'accept-encoding': 'gzip, br' } });
+  const plain = await accounts.app.inject({ url });
+  expect([packed.headers['content-encoding'], plain.headers['content-encoding']]).toEqual(['gzip', undefined]);
+  expect(plain.body).toMatch(/^<svg/);
+});

@@ -1,5 +1,0 @@
-/** Test child process that logs one line and exits. */
-
-import { createLogger } from '../../../app/platform/log.ts';
-
-createLogger({ service: 'keysigner' }).info('stopping');

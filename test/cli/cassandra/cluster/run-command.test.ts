@@ -1,0 +1,71 @@
+/** How errors of SSM Run Command are reported, against a local server that responds as Auto Scaling and SSM do. */
+
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { openAwsHosts } from '../../../../cli/cassandra/cluster/aws-hosts.ts';
+import { ringPlan } from '../../../../lib/cassandra/ring-plan.ts';
+import { smallEnvironment } from '../../../support/cli/environment.ts';
+
+const TEST = smallEnvironment('test');
+const GROUPS = `<DescribeAutoScalingGroupsResponse><DescribeAutoScalingGroupsResult><AutoScalingGroups><member><Instances><member>
+<InstanceId>i-0abc</InstanceId><LifecycleState>InService</LifecycleState>
+</member></Instances></member></AutoScalingGroups></DescribeAutoScalingGroupsResult></DescribeAutoScalingGroupsResponse>`;
+const SUCCESS = { Command: { CommandId: '1' }, Status: 'Success', StandardOutputContent: '{"state":"empty"}' };
+
+/** Error codes that the next calls of each operation get. */
+let errors: Record<string, string[]> = {};
+const server = createServer((request, response) => {
+  const operation = request.headers['x-amz-target']?.toString().split('.').at(-1);
+  const error = errors[operation ?? '']?.shift();
+  request.resume();
+  if (operation === undefined) response.end(GROUPS);
+  else if (error === undefined) response.end(JSON.stringify(SUCCESS));
+  else response.writeHead(400).end(JSON.stringify({ __type: error, message: 'as SSM says' }));
+});
+const formerEnvironment = { ...process.env };
+
+beforeAll(async () => {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  Object.assign(process.env, {
+    AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    AWS_ACCESS_KEY_ID: 'test',
+    AWS_SECRET_ACCESS_KEY: 'test',
+    AWS_PROFILE: '',
+    AWS_MAX_ATTEMPTS: '1',
+    AWS_EC2_METADATA_DISABLED: 'true',
+  });
+});
+afterAll(() => {
+  process.env = formerEnvironment;
+  server.close().closeAllConnections();
+});
+
+function runCommand(nextErrors: typeof errors): Promise<string> {
+  errors = nextErrors;
+  const [node] = ringPlan(TEST).nodes;
+  if (node === undefined) throw new Error('the test environment has no Cassandra node');
+  return openAwsHosts(TEST, { now: () => 0, sleep: async () => undefined }).admit(node);
+}
+
+test('polling continues while the invocation is not listed yet or SSM throttles', async () =>
+  expect(await runCommand({ GetCommandInvocation: ['InvocationDoesNotExist', 'ThrottlingException'] })).toBe('empty'));
+
+test.each(['AccessDeniedException', 'ExpiredTokenException'])('%s ends the polling and is reported', (code) =>
+  expect(runCommand({ GetCommandInvocation: [code] })).rejects.toThrow(
+    `the command was sent to instance i-0abc, but ssm:GetCommandInvocation failed: ${code}: as SSM says`,
+  ),
+);
+
+test('an error that lasts until the last poll is reported', () =>
+  expect(runCommand({ GetCommandInvocation: Array(100).fill('ThrottlingException') })).rejects.toThrow(
+    'ssm:GetCommandInvocation failed: ThrottlingException',
+  ));
+
+test.each([
+  ['InvalidInstanceId', 'instance i-0abc is not yet registered with SSM'],
+  ['AccessDeniedException', 'ssm:SendCommand failed for instance i-0abc'],
+])('%s from SendCommand is reported as "%s"', (code, message) =>
+  expect(runCommand({ SendCommand: [code] })).rejects.toThrow(message),
+);

@@ -1,0 +1,32 @@
+/** Tests the schema agreement check that precedes migrations. */
+
+import { expect, test } from '@jest/globals';
+import { requireSchemaAgreement } from '../../../../cli/cassandra/cluster/one-schema.ts';
+import { PLAN } from './simulated-ring.ts';
+
+const [FIRST, ...OTHERS] = PLAN.nodes.map(({ address }) => address);
+
+/** @param changesAt when the nodes reach agreement, in ms. */
+function requireAfter(changesAt: number) {
+  let now = 0;
+  const clock = {
+    now: () => now,
+    sleep: async (ms: number) => {
+      now += ms;
+    },
+  };
+  const read = async (cql: string) =>
+    cql.includes('system.local')
+      ? [{ address: FIRST, schema_version: 'a' }]
+      : OTHERS.map((address) => ({ address, schema_version: now < changesAt ? 'b' : 'a' }));
+  return requireSchemaAgreement({ read }, { target: { named: 'prod', plan: PLAN }, clock });
+}
+
+test('accepts nodes that agree within seconds', async () => {
+  await requireAfter(10_000);
+});
+
+test('suggests a rolling restart if the disagreement persists', () =>
+  expect(requireAfter(Number.POSITIVE_INFINITY)).rejects.toThrow(
+    /^no schema agreement after 20000 ms: .+ at a; .+ at b\. Nodes that have not restarted .+: run npx picl-idp ring roll prod, then try again$/,
+  ));

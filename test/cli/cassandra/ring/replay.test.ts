@@ -1,0 +1,62 @@
+/** Tests that journal replay is idempotent and independent of order. */
+
+import { beforeEach, expect, test } from '@jest/globals';
+import type { JournalEntry } from '../../../../app/storage/journal/entries.ts';
+import { replayEntry } from '../../../../cli/cassandra/ring/restore/replay.ts';
+import { memoryCluster, storeOver } from '../../../app/storage/cassandra/test-store.ts';
+import { accountOf, CREATED_AT, freshRecords } from '../../../app/storage/records.ts';
+
+beforeEach(freshRecords);
+
+async function replayed(...entries: readonly object[]) {
+  const { store } = storeOver(memoryCluster());
+  const before = accountOf(1);
+  const user = { service: 'sync-1.5', email: `${before.uid}@host` };
+  await store.createAccount(before, { replacesUid: undefined, events: [] });
+  await store.addNode(user.service, { node: 'https://n.example', capacity: 10 });
+  await store.assignUser(user, {
+    seen: undefined,
+    claims: { generation: BigInt(CREATED_AT), keysChangedAt: 1n, clientState: 'aa' },
+  });
+  const did = [];
+  for (const entry of entries)
+    did.push(
+      await replayEntry({ uid: before.uid, at: CREATED_AT, ...entry } as JournalEntry, {
+        store,
+        accountsHost: 'host',
+        now: Date.now,
+      }),
+    );
+  const account = await store.sealedAccountByUid(before.uid, { clientAddress: 'test' });
+  const told = (await store.eventsAfter(undefined, 10)).map(({ kind }) => kind);
+  return { did, told, before, account, leastAtServices: (await store.findUser(user)).user?.generation };
+}
+
+test('disables a replaced password, keeps the keys, and revokes its credentials at token servers', async () => {
+  const { did, before, account, leastAtServices } = await replayed(
+    { kind: 'reset', generation: CREATED_AT + 9 },
+    { kind: 'passwordChange', generation: CREATED_AT + 5 },
+  );
+  expect(did).toEqual(['mustReset', undefined]);
+  expect(account).toEqual({ ...before, authSalt: 'f'.repeat(64) });
+  expect(leastAtServices).toBe(BigInt(CREATED_AT + 8));
+});
+
+test("keeps a current password, and ignores another account's deletion", async () => {
+  const { before, account } = await replayed(
+    { kind: 'reset', generation: CREATED_AT },
+    { kind: 'delete', uid: 'cd'.repeat(16) },
+  );
+  expect(account).toEqual(before);
+});
+
+test('reapplies a deletion, including at token servers, regardless of later entries', async () =>
+  expect(await replayed({ kind: 'delete' }, { kind: 'verified' }, { kind: 'delete' })).toMatchObject({
+    did: ['deleted', undefined, undefined],
+    told: ['delete'],
+    account: undefined,
+    leastAtServices: 2n ** 63n - 1n,
+  }));
+
+test('reapplies an email verification', async () =>
+  expect(await replayed({ kind: 'verified' })).toMatchObject({ did: ['verified'], account: { verified: true } }));

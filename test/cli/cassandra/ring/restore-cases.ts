@@ -1,0 +1,67 @@
+/**
+ * Test cases for restoring and upgrading a real cluster. `npm run prove` also tests a restore with services and a
+ * witness.
+ */
+
+import { expect, test } from '@jest/globals';
+import { ringFileTarget } from '../../../../cli/cassandra/cluster/ring-file.ts';
+import { withStore } from '../../../../cli/cassandra/ring/restore/operator-store.ts';
+import { backUp } from '../../../../tools/prove/cluster/nightly-backup.ts';
+import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.ts';
+import { withRetries } from '../../../../tools/prove/workload/with-retries.ts';
+import { accountOf, sessionOf } from '../../../app/storage/records.ts';
+import { piclIdp } from '../../../support/cli/picl-idp.ts';
+
+const MS_MAX = 900_000;
+const ASKER = { clientAddress: 'test' };
+
+export function restoreCases(theRing: () => TestCluster): void {
+  const ring = (...parameters: readonly string[]) =>
+    piclIdp(['ring', ...parameters, '--yes', '--ring', theRing().file]);
+  const inStore = (use: Parameters<typeof withStore>[2]) =>
+    withRetries(() => withStore(ringFileTarget(theRing().file, { contact: undefined }), 'us-east-1', use));
+
+  test(
+    'a restore recovers lost data, but not sessions or an account deleted just before it',
+    async () => {
+      const [lost, deleted] = [accountOf(1), accountOf(2)];
+      const session = sessionOf(1, lost);
+      await inStore(async (store) => {
+        for (const account of [lost, deleted])
+          await store.createAccount(account, { replacesUid: undefined, events: [] });
+        await store.createSession(session, { normalizedEmail: lost.normalizedEmail, events: [] });
+      });
+      const restore = ['restore', '--all', '--backup', await backUp(theRing())];
+      // No dbwriter runs here.
+      expect(await ring(...restore)).toMatchObject({ code: 1, stderr: expect.stringContaining('does not reach back') });
+      await inStore(async (store) => {
+        const end = { deadAt: Date.now(), onlyUnverified: false };
+        await store.deleteAccount(lost, { ...end, events: [] });
+        await store.deleteAccount(deleted, {
+          ...end,
+          events: [{ kind: 'delete', uid: deleted.uid, at: end.deadAt, details: {} }],
+        });
+      });
+      const { code, stdout, stderr } = await ring(...restore, '--though-unrecorded');
+      expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
+      // Permissions are granted only after the journal replay.
+      expect(stdout).toMatch(/accounts deleted: 1,.*rights of roles/s);
+      await inStore(async (store) => {
+        expect(await store.sealedAccountByUid(lost.uid, ASKER)).toEqual(lost);
+        expect(await store.sealedAccountByEmail(deleted.normalizedEmail, ASKER)).toBeUndefined();
+        expect(await store.sessionWithAccount(session.storedId, ASKER)).toBeUndefined();
+      });
+    },
+    MS_MAX,
+  );
+
+  test(
+    'an upgrade rewrites the SSTables of every node',
+    async () => {
+      const { code, stdout, stderr } = await ring('upgrade');
+      expect({ code, stderr }).toEqual({ code: 0, stderr: '' });
+      expect(stdout.match(/upgrade the SSTables of ring-\d: done/g)).toHaveLength(2);
+    },
+    MS_MAX,
+  );
+}

@@ -1,0 +1,58 @@
+/** Tests the summary that `npm run destroy` prints before deleting, and its check for protected environments. */
+
+import { expect, test } from '@jest/globals';
+import { type AssembledStack, stacksOf } from '../../../cli/assembly.ts';
+import { lostResources, protectionText, retainedResources } from '../../../cli/destroy/plan.ts';
+import { sharedStacks } from '../../support/topology/assembly.ts';
+
+const loadtest = stacksOf(sharedStacks(), 'loadtest');
+
+test('all stateful resources of loadtest are listed as lost, and none as retained', () => {
+  expect(protectionText(loadtest)).toBeUndefined();
+  const lost = lostResources(loadtest);
+  expect(lost).toContain(
+    "6 x AWS::EC2::NetworkInterface: the instance's fixed IP address, which its peers and the Cassandra seed list use",
+  );
+  expect(lost).toContain(
+    '25 x AWS::SecretsManager::Secret: its value, immediately: CloudFormation deletes secrets without a recovery window',
+  );
+  expect(retainedResources(loadtest).filter((line) => line.includes('retained'))).toEqual([]);
+});
+
+test('image parameters, certificate validation records and recoverable KMS keys are listed as remaining', () => {
+  const remaining = retainedResources(loadtest);
+  const parameters = remaining.filter((line) =>
+    /^parameter \/imagebuilder\/picl-idp\/loadtest\/image\/(service|ring)\/[0-9a-f]{64} in us-(east-1|west-2)/.test(
+      line,
+    ),
+  );
+  expect(parameters).toHaveLength(4);
+  expect(remaining).toContain(
+    'the ACM validation CNAME for accounts.loadtest.idp.example.org, in hosted zone Z0LOAD789ABCDEFGHIJK',
+  );
+  expect(
+    remaining.filter((line) => /\(AWS::KMS::Key\): can be restored for (7|30) days$/.test(line)).length,
+  ).toBeGreaterThan(1);
+});
+
+test('prod cannot be destroyed, because it keeps data', () => {
+  expect(protectionText(stacksOf(sharedStacks(), 'prod'))).toMatch(
+    /^(\d+) of \1 stacks have termination protection because the environment retains its data\. No picl-idp command disables it\.$/,
+  );
+});
+
+test('buckets and vaults that could block the deletion are reported', () => {
+  const [stack] = loadtest as [AssembledStack];
+  const template = {
+    Resources: {
+      Long: { Type: 'AWS::S3::Bucket' },
+      Safe: { Type: 'AWS::Backup::BackupVault' },
+      Kept: { Type: 'AWS::S3::Bucket', DeletionPolicy: 'Retain' },
+    },
+  };
+  expect(retainedResources([{ ...stack, name: 'one', template }]).slice(0, 3)).toEqual([
+    'one/Long (AWS::S3::Bucket): cannot be deleted while it contains objects, so empty it first',
+    'one/Safe (AWS::Backup::BackupVault): cannot be deleted while it contains backups',
+    'one/Kept (AWS::S3::Bucket): retained',
+  ]);
+});

@@ -1,0 +1,105 @@
+/** The guard and the review never guess their base commit. */
+
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { afterAll, describe, expect, test } from '@jest/globals';
+import { parseAccepted } from '../../../cli/guard/accepted.ts';
+import { findBase, readBase } from '../../../cli/guard/base.ts';
+import { SNAPSHOTS } from '../../../cli/guard/snapshot.ts';
+import { runIn, temporaryFolder } from '../../support/stacks/checkout.ts';
+
+const folder = temporaryFolder();
+afterAll(() => folder.remove());
+
+function git(cwd: string, ...parameters: readonly string[]): string {
+  const identity = ['-c', 'user.name=t', '-c', 'user.email=t@example.org', '-c', 'commit.gpgsign=false'];
+  return execFileSync('git', [...identity, ...parameters], { cwd, encoding: 'utf8', stdio: 'pipe' }).trim();
+}
+
+function commit(root: string, files: Readonly<Record<string, string>> = {}): string {
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
+    writeFileSync(join(root, path), text);
+  }
+  git(root, 'add', '--all');
+  git(root, 'commit', '--quiet', '--allow-empty', '--message', 'any');
+  return git(root, 'rev-parse', 'HEAD');
+}
+
+function repository(name: string, branch = 'main'): string {
+  git(folder.path, 'init', '--quiet', `--initial-branch=${branch}`, name);
+  return join(folder.path, name);
+}
+
+describe('the base commit', () => {
+  const origin = repository('origin');
+  const first = commit(origin);
+  commit(origin);
+  const clone = (name: string, ...options: readonly string[]) => {
+    git(folder.path, 'clone', '--quiet', ...options, `file://${origin}`, name);
+    return join(folder.path, name);
+  };
+
+  test('is the parent in a full clone that has only main', () => {
+    expect(findBase(undefined, clone('full', '--single-branch'))).toBe(first);
+  });
+
+  test('is unknown in a shallow clone, unless it is named and was fetched', () => {
+    const shallow = clone('shallow', '--depth', '1');
+    expect(() => findBase(undefined, shallow)).toThrow(/shallow.*git fetch --unshallow.*fetch-depth: 0/);
+    expect(() => findBase(first, shallow)).toThrow(/allowed: a commit of this repository.*git fetch --unshallow/);
+    expect(findBase(first, clone('deeper', '--depth', '2'))).toBe(first);
+  });
+
+  test('is unknown when the main branch has another name', () => {
+    const root = repository('trunk', 'trunk');
+    commit(root);
+    commit(root);
+    expect(() => findBase(undefined, root)).toThrow('git merge-base HEAD origin/BRANCH');
+  });
+
+  test('is never the unchanged first commit itself', () => {
+    const root = repository('single');
+    commit(root);
+    expect(() => findBase(undefined, root)).toThrow('HEAD is the first commit');
+  });
+
+  test('is unknown outside a repository', () => {
+    expect(() => findBase(undefined, folder.path)).toThrow('Run this in a git clone');
+  });
+
+  test('is unknown without git, and the guard exits with 2', () => {
+    const { code, stderr } = runIn('.', ['cli/guard.ts'], { environment: { PATH: folder.path } });
+    expect(stderr).toBe('guard: git is needed to read the base commit, and is not on the PATH. Install it.\n');
+    expect(code).toBe(2);
+  });
+});
+
+test.each([
+  ['missing', {}, 'has no snapshots'],
+  ['not JSON', { [`${SNAPSHOTS}/qa/eu-west-1-data.json`]: '<<<<<<< HEAD' }, 'qa/eu-west-1-data.json is not JSON'],
+  ['not templates', { [`${SNAPSHOTS}/qa/eu-west-1-data.json`]: '{}' }, 'qa/eu-west-1-data.json is not a template'],
+])('snapshots that are %s are refused', (name, files, message) => {
+  const root = repository(name);
+  expect(() => readBase(commit(root, files), root)).toThrow(message);
+});
+
+describe('regions/accepted-changes.txt', () => {
+  test('accepts only what was added since the base commit', () => {
+    const before = 'never-deployed qa\naccept qa-eu-west-1-data/Old\n';
+    expect(parseAccepted(before, `${before}# A comment.\naccept a/One b # unused\n`)).toEqual({
+      resources: ['a/One', 'b'],
+      neverDeployed: [],
+    });
+  });
+
+  test('accepts a line again when it is added again, but not when its comment changes', () => {
+    expect(parseAccepted('never-deployed qa', 'never-deployed qa\nnever-deployed qa').neverDeployed).toEqual(['qa']);
+    expect(parseAccepted('never-deployed qa', 'never-deployed  qa # at that time').neverDeployed).toEqual([]);
+  });
+
+  test.each(['allow qa', 'accept'])('refuses the line "%s"', (line) => {
+    expect(() => parseAccepted('', line)).toThrow(`got "${line}", allowed: "accept NAME..."`);
+  });
+});

@@ -1,0 +1,286 @@
+/**
+ * Runs `npm run release -- bake`, `verify` and `record` on a copy of the project, against moto and a fake Image
+ * Builder.
+ */
+
+import { execFile } from 'node:child_process';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { CreateTagsCommand, EC2Client, RegisterImageCommand } from '@aws-sdk/client-ec2';
+import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
+import { currentContentHashes, currentRelease } from '../../../cli/images/current-images.ts';
+import { RELEASE_OF_SOURCES } from '../../../lib/machine/readable-settings.ts';
+import { FIRST_RELEASE, releaseIn } from '../../../regions/releases.ts';
+import type { RecordedImages } from '../../../regions/schema.ts';
+import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
+import { copyFixtureRegions } from '../../fixtures/copy-regions.ts';
+import { FIXTURES } from '../../fixtures/environments.ts';
+import { type ImageBuilder, startImageBuilder } from '../../support/image-builder.ts';
+
+const TEST_TIMEOUT_MS = 120_000;
+const ACCOUNT = '333333333333';
+const FILE = 'regions/recorded-images.json';
+const RELEASES = 'regions/releases';
+
+let root: string;
+let moto: Moto;
+let imageBuilder: ImageBuilder;
+
+beforeAll(async () => {
+  root = mkdtempSync(join(tmpdir(), 'picl-idp-release-images-'));
+  for (const part of ['app', 'cli', 'lib', 'regions', 'package.json', 'package-lock.json'])
+    cpSync(join(process.cwd(), part), join(root, part), { recursive: true });
+  copyFixtureRegions(root);
+  symlinkSync(join(process.cwd(), 'node_modules'), join(root, 'node_modules'));
+  moto = await startMoto({ accountId: ACCOUNT });
+  imageBuilder = await startImageBuilder();
+}, MOTO_START_TIMEOUT_MS);
+afterAll(async () => {
+  await moto?.stop();
+  await imageBuilder?.stop();
+  rmSync(root, { recursive: true });
+});
+
+const { service, ring }: RecordedImages = FIXTURES['recorded-images'];
+/** The images that the environments already use, with a content hash that matches no sources. */
+const EXISTING: RecordedImages = {
+  service: service.slice(0, 1).map((image) => ({ ...image, contentHash: 'e'.repeat(64) })),
+  ring: ring.slice(0, 1).map((image) => ({ ...image, contentHash: 'e'.repeat(64) })),
+};
+const existingJson = JSON.stringify(EXISTING);
+beforeEach(() => writeFileSync(join(root, FILE), existingJson));
+const releaseFiles = () => readdirSync(join(root, RELEASES)).sort();
+const recorded = (): RecordedImages => JSON.parse(readFileSync(join(root, FILE), 'utf8'));
+
+interface ProcessResult {
+  readonly code: number;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+const release = (...parameters: string[]) =>
+  new Promise<ProcessResult>((resolve) => {
+    const env = { ...process.env, ...moto.environment, AWS_ENDPOINT_URL_IMAGEBUILDER: imageBuilder.url };
+    const command = ['--disable-warning=ExperimentalWarning', 'cli/release.ts', ...parameters];
+    execFile(process.execPath, command, { cwd: root, env }, (error, stdout, stderr) =>
+      resolve({ code: Number(error?.code ?? 0), stdout, stderr }),
+    );
+  });
+
+/** The copy's content hashes. They use the project's build steps, which no test here modifies. */
+const contentHashes = () => currentContentHashes(root);
+
+/** Registers a tagged AMI, as a bake would. */
+async function registerAmi(region: string, tags: Readonly<Record<string, string>>): Promise<string> {
+  const { environment } = moto;
+  const credentials = {
+    accessKeyId: environment.AWS_ACCESS_KEY_ID,
+    secretAccessKey: environment.AWS_SECRET_ACCESS_KEY,
+  };
+  const ec2 = new EC2Client({ region, endpoint: moto.url, credentials });
+  const { ImageId = '' } = await ec2.send(new RegisterImageCommand({ Name: `image-${Math.random()}` }));
+  const Tags = Object.entries(tags).map(([Key, Value]) => ({ Key, Value }));
+  await ec2.send(new CreateTagsCommand({ Resources: [ImageId], Tags }));
+  ec2.destroy();
+  return ImageId;
+}
+
+/** Simulates deployed release pipelines. */
+function deployPipelines(hashes: Readonly<Record<'service' | 'ring', string>>): void {
+  imageBuilder.begin({
+    contentHashOf: (kind) => hashes[kind],
+    bake: async (region, kind) => {
+      await registerAmi(region, { 'picl-idp:image': `release-${kind}`, 'picl-idp:content-hash': hashes[kind] });
+      return { status: 'AVAILABLE' };
+    },
+  });
+}
+
+test(
+  'a pipeline that was deployed from other sources is not run, and nothing is recorded',
+  async () => {
+    imageBuilder.begin({ contentHashOf: () => 'f'.repeat(64), bake: async () => ({ status: 'AVAILABLE' }) });
+    const hashes = contentHashes();
+    const { code, stdout } = await release('bake', '--region', 'us-east-2');
+    expect(code).toBe(1);
+    expect(stdout).toContain(
+      `us-east-2 ring: the pipeline must bake content ${hashes.ring}, got ${'f'.repeat(64)}; deploy it first: npm run cdk:release -- deploy 'release-*'\n`,
+    );
+    expect(imageBuilder.started).toEqual([]);
+    expect(recorded()).toEqual(EXISTING);
+  },
+  TEST_TIMEOUT_MS,
+);
+
+test(
+  'a failed bake is reported with its reason, and nothing is recorded',
+  async () => {
+    const hashes = contentHashes();
+    imageBuilder.begin({
+      contentHashOf: (kind) => hashes[kind],
+      bake: async () => ({ status: 'FAILED', reason: 'step node ended with 1' }),
+    });
+    const { code, stdout } = await release('bake', '--region', 'us-east-2');
+    expect(code).toBe(1);
+    expect(stdout).toContain('us-east-2 ring: the bake ended as FAILED: step node ended with 1\n');
+    expect(stdout).toContain('ring: not recorded, since it is not baked in us-east-1, us-west-2, us-east-2 yet\n');
+    expect(recorded()).toEqual(EXISTING);
+  },
+  TEST_TIMEOUT_MS,
+);
+
+test(
+  'images are recorded once all regions have them, even across several runs, and then pass verification',
+  async () => {
+    const hashes = contentHashes();
+    deployPipelines(hashes);
+    const first = await release('bake', '--region', 'us-east-1', 'us-west-2');
+    expect(first).toMatchObject({ code: 0, stderr: '' });
+    expect(first.stdout).toContain('us-east-1 service: available\n');
+    expect(first.stdout).toContain('service: recorded\nring: not recorded, since it is not baked in us-east-2 yet\n');
+    const second = await release('bake');
+    expect(second.code).toBe(0);
+    expect(second.stdout).toMatch(/^us-west-2 service: ami-[0-9a-f]+ already exists$/m);
+    expect([...imageBuilder.started].sort()).toEqual([
+      'us-east-1 ring',
+      'us-east-1 service',
+      'us-east-2 ring',
+      'us-west-2 ring',
+      'us-west-2 service',
+    ]);
+
+    const { service, ring } = recorded();
+    expect(service[0]).toEqual({
+      contentHash: hashes.service,
+      owner: ACCOUNT,
+      amis: { 'us-east-1': expect.stringMatching(/^ami-/), 'us-west-2': expect.stringMatching(/^ami-/) },
+      release: currentRelease(root).id,
+    });
+    const reads = JSON.parse(readFileSync(join(root, RELEASES, `${currentRelease(root).id}.json`), 'utf8'));
+    // The copy is not a git checkout, so no commit is recorded.
+    expect(reads).toEqual(RELEASE_OF_SOURCES);
+    expect(Object.keys(ring[0]?.amis ?? {})).toEqual(['us-east-1', 'us-west-2', 'us-east-2']);
+    // The image that Cassandra nodes pin is still recorded.
+    expect(ring.slice(1)).toEqual(EXISTING.ring);
+
+    const verified = await release('verify');
+    expect(verified.stdout.match(/: as recorded$/gm)).toHaveLength(5);
+    expect(verified.stdout).toMatch(/^service\[1\]\.amis\.us-east-1 ami-\w+: there is no such image$/m);
+    expect(verified.code).toBe(1);
+  },
+  TEST_TIMEOUT_MS,
+);
+
+test(
+  'verify reports a wrong content hash, kind or owner with the expected value',
+  async () => {
+    const tags = { 'picl-idp:image': 'release-ring', 'picl-idp:content-hash': 'b'.repeat(64) };
+    const ami = await registerAmi('us-east-1', tags);
+    const record = { contentHash: 'a'.repeat(64), owner: '444444444444', amis: { 'us-east-1': ami } };
+    writeFileSync(join(root, FILE), JSON.stringify({ service: [record], ring: [] }));
+    const { code, stdout } = await release('verify');
+    expect(code).toBe(1);
+    expect(stdout).toBe(
+      `prod: not baked yet: service image in us-east-1, ring image in us-east-1, service image in us-west-2, ring image in us-west-2, ring image in us-east-2. Run: npm run cdk:release -- deploy 'release-*' && npm run release -- bake\n` +
+        `service[0].amis.us-east-1 ${ami}: owner must be 444444444444, got ${ACCOUNT}; ` +
+        `tag picl-idp:image must be release-service, got release-ring; ` +
+        `tag picl-idp:content-hash must be ${'a'.repeat(64)}, got ${'b'.repeat(64)}\n`,
+    );
+  },
+  TEST_TIMEOUT_MS,
+);
+
+test(
+  'bake rejects credentials for another account',
+  async () => {
+    const prod = join(root, 'regions/prod.ts');
+    const text = readFileSync(prod, 'utf8');
+    writeFileSync(prod, text.replace(`'${ACCOUNT}'`, "'444444444444'"));
+    const refused = await release('bake');
+    writeFileSync(prod, text);
+    expect(refused).toMatchObject({ code: 1, stdout: '' });
+    expect(refused.stderr).toContain(
+      `error: credentials must be for the baking account 444444444444, got ${ACCOUNT}\n`,
+    );
+  },
+  TEST_TIMEOUT_MS,
+);
+
+test.each(['app/host/units/picl-idp-webhead.service', 'app/services/webhead/main.ts'])(
+  'changing one byte of %s changes both content hashes, but not the recorded images',
+  async (name) => {
+    const before = contentHashes();
+    const file = join(root, name);
+    const text = readFileSync(file, 'utf8');
+    writeFileSync(file, `${text}\n`);
+    const after = contentHashes();
+    const { code, stdout } = await release('record');
+    writeFileSync(file, text);
+    expect(code).toBe(0);
+    expect(stdout).toBe(
+      'nothing to record: `bake` records its own AMIs; pass other AMI ids with --service and --ring\n',
+    );
+    expect(after.service).not.toBe(before.service);
+    expect(after.ring).not.toBe(before.ring);
+    expect(readFileSync(join(root, FILE), 'utf8')).toBe(existingJson);
+  },
+  TEST_TIMEOUT_MS,
+);
+
+test(
+  'manually recorded ids are added before the existing records',
+  async () => {
+    const { service: contentHash } = contentHashes();
+    const amis = { 'us-east-1': 'ami-0000000000000aaaa', 'us-west-2': 'ami-0000000000000bbbb' };
+    const given = Object.entries(amis).map(([region, ami]) => `${region}=${ami}`);
+    const { code, stdout } = await release('record', '--service', ...given);
+    expect({ code, stdout }).toEqual({ code: 0, stdout: 'service: recorded\nring: unchanged\n' });
+    const { id } = currentRelease(root);
+    expect(recorded()).toEqual({
+      service: [{ contentHash, owner: ACCOUNT, amis, release: id }, ...EXISTING.service],
+      ring: EXISTING.ring,
+    });
+    expect(releaseFiles()).toEqual(
+      [id, FIRST_RELEASE, ...EXISTING.service.map(releaseIn)].map((name) => `${name}.json`).sort(),
+    );
+  },
+  TEST_TIMEOUT_MS,
+);
+
+test('recording the same sources again does not replace the image that a Cassandra node launches', async () => {
+  const ring = EXISTING.ring.map((image) => ({ ...image, contentHash: contentHashes().ring }));
+  writeFileSync(join(root, FILE), JSON.stringify({ ...EXISTING, ring }));
+  const ids = ['us-east-1=ami-0b000001', 'us-west-2=ami-0000000000000af02', 'us-east-2=ami-0000000000000ad02'];
+  const { code, stderr } = await release('record', '--ring', ...ids);
+  expect(stderr).toContain('Cassandra nodes launch us-east-1=ami-0000000000000ae02, recorded for the same sources.');
+  expect({ code, ring: recorded().ring }).toEqual({ code: 1, ring });
+});
+
+test('the placeholders of a released record are dropped by the first real images', async () => {
+  cpSync('test/fixtures/released-regions/recorded-images.json', join(root, FILE));
+  expect((await release('record', '--service', 'us-east-1=ami-0a000001', 'us-west-2=ami-0a000002')).code).toBe(0);
+  expect(recorded()).toMatchObject({
+    service: [{ amis: { 'us-east-1': 'ami-0a000001', 'us-west-2': 'ami-0a000002' } }],
+    ring: [],
+  });
+});
+
+test.each([
+  [['record', '--ring', 'us-east-1=ami-00000000000000e02'], 'ami-00000000000000e02 is a placeholder, not an image.'],
+  [['record', '--service', 'us-east-1'], 'It must be REGION=AMI, for example us-east-1=ami-0123456789abcdef0.'],
+  [['record', '--service', 'us-east-1=ami-00000000', 'us-east-1=ami-00000001'], 'us-east-1 is given twice.'],
+  [
+    ['record', '--service', 'us-east-1=ami-00000000'],
+    'error: --service must be given once for each of us-east-1, us-west-2; got us-east-1',
+  ],
+  [['bake', '--region', 'moon'], 'error: --region must be among us-east-1, us-west-2, us-east-2; got moon'],
+])(
+  '%p is rejected and leaves the record unchanged',
+  async (parameters, message) => {
+    const { code, stderr } = await release(...parameters);
+    expect(code).toBe(1);
+    expect(stderr).toContain(message);
+    expect(readFileSync(join(root, FILE), 'utf8')).toBe(existingJson);
+  },
+  TEST_TIMEOUT_MS,
+);

@@ -1,0 +1,81 @@
+/** Tests how the review detects code and release changes between two commits. */
+
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { readReleaseInputs, readReleaseInputsAt } from '../../../cli/release/inputs.ts';
+import { releasesAt } from '../../../cli/review/releases.ts';
+import { programChanges } from '../../../cli/review/sources.ts';
+import { recordedReleasesSchema } from '../../../regions/schema.ts';
+import { readsOf } from '../../releases/released.ts';
+
+const RELEASE = '0123456789ab';
+const AMI = 'ami-0123456789abcdef0';
+let root: string;
+let first: string;
+
+const git = (...parameters: readonly string[]) => {
+  const identity = ['-c', 'user.name=t', '-c', 'user.email=t@example.org', '-c', 'commit.gpgsign=false'];
+  return execFileSync('git', [...identity, ...parameters], { cwd: root, encoding: 'utf8' }).trim();
+};
+const write = (file: string, content: unknown) => {
+  mkdirSync(dirname(join(root, file)), { recursive: true });
+  writeFileSync(join(root, file), typeof content === 'string' ? content : JSON.stringify(content));
+};
+const commit = () => {
+  git('add', '-A');
+  git('commit', '-q', '-m', 'any');
+  return git('rev-parse', 'HEAD');
+};
+const pin = (fastify: string, jest: string) =>
+  write('package-lock.json', {
+    packages: { 'node_modules/fastify': { version: fastify }, 'node_modules/jest': { version: jest, dev: true } },
+  });
+const changes = () => programChanges(readReleaseInputsAt(first, root), readReleaseInputs(root));
+
+beforeAll(() => {
+  root = mkdtempSync(join(tmpdir(), 'picl-idp-sources-'));
+  git('init', '-q');
+  write('package.json', { dependencies: {} });
+  pin('5.6.1', '30.0.0');
+  for (const file of ['app/main.ts', 'cli/release/pages.ts', 'cli/release/bundle.ts', 'lib/image/image-build.ts'])
+    write(file, 'first');
+  write('app/storage/cassandra/migrations/0001-accounts.ts', '');
+  first = commit();
+});
+afterAll(() => rmSync(root, { recursive: true }));
+
+describe('application code changes', () => {
+  test('include bundled files and packages, even if uncommitted', () => {
+    write('app/main.ts', 'second');
+    pin('5.6.2', '30.0.0');
+    expect(changes()).toEqual({ files: 1, packages: ['fastify 5.6.1 -> 5.6.2'] });
+  });
+
+  test('exclude image build code and development dependencies', () => {
+    write('app/main.ts', 'first');
+    write('lib/image/image-build.ts', 'second');
+    pin('5.6.1', '31.0.0');
+    expect(changes()).toEqual({ files: 0, packages: [] });
+  });
+});
+
+describe("a release's migrations", () => {
+  test('come from its record, or otherwise from its commit', () => {
+    write('regions/recorded-images.json', { service: [{ amis: { 'us-east-1': AMI }, release: RELEASE }], ring: [] });
+    write(`regions/releases/${RELEASE}.json`, { commit: first, units: [], settings: {} });
+    write('app/storage/cassandra/migrations/0002-notes.ts', '');
+    const second = commit();
+    expect(releasesAt(second, root)(AMI).migrations).toEqual(['0001-accounts']);
+    expect(releasesAt(second, root)('baked by the deploy').migrations).toEqual(['0001-accounts', '0002-notes']);
+    write(`regions/releases/${RELEASE}.json`, { migrations: ['0001-other'], units: [], settings: {} });
+    expect(releasesAt(commit(), root)(AMI).migrations).toEqual(['0001-other']);
+  });
+
+  test('are optional, because older records lack them', () => {
+    const { migrations: _, ...older } = readsOf('a014994');
+    expect(recordedReleasesSchema.safeParse({ [RELEASE]: older }).success).toBe(true);
+  });
+});

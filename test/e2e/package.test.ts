@@ -1,0 +1,88 @@
+/** Tests the npm package's contents and dependencies. */
+
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import { dirname, join, normalize, resolve } from 'node:path';
+import { expect, test } from '@jest/globals';
+import { hashReleaseInputs } from '../../cli/release/inputs.ts';
+import { sourceFilesBelow } from '../../cli/source-files.ts';
+
+interface Locked {
+  readonly engines?: { readonly node?: string };
+  readonly optional?: boolean;
+}
+
+const { satisfies }: { satisfies(version: string, range: string): boolean } = createRequire(resolve('package.json'))(
+  'semver',
+);
+const readJson = (path: string) => JSON.parse(readFileSync(path, 'utf8'));
+const manifest = readJson('package.json');
+
+/** Matches static imports, except type-only ones. */
+const STATIC_IMPORT = /^(?:import|export)(?! type\b)(?:[^;'"]*?\bfrom)? '([^']+)';/gm;
+const DYNAMIC_IMPORT = /\bimport\('([^']+)'\)/g;
+
+/** Returns the files and non-builtin packages that the given files import transitively. */
+function loadedFrom(files: readonly string[], ...patterns: readonly RegExp[]) {
+  const reached = new Set(files);
+  const packages = new Set<string>();
+  for (const file of reached) {
+    const text = readFileSync(file, 'utf8');
+    for (const [, name = ''] of patterns.flatMap((pattern) => [...text.matchAll(pattern)])) {
+      if (name.startsWith('.')) reached.add(normalize(join(dirname(file), name)));
+      else if (!name.startsWith('node:')) packages.add(/^(?:@[^/]+\/)?[^/]+/.exec(name)?.[0] ?? name);
+    }
+  }
+  return { files: [...reached], packages: [...packages] };
+}
+
+test('npm ci gives no engine warnings on Node 20, which only has to run npm', () => {
+  const packages: Readonly<Record<string, Locked>> = readJson('package-lock.json').packages;
+  const complaining = Object.entries(packages)
+    .filter(([, { optional }]) => optional !== true)
+    .filter(([, { engines }]) => engines?.node !== undefined && !satisfies('20.9.0', engines.node));
+  // After a dependency update, remove "engines" from these lockfile entries. npm keeps that edit, and other warnings
+  // still show.
+  expect(complaining.map(([path]) => path)).toEqual([]);
+});
+
+test('--help loads no package except commander', () => {
+  const { files, packages } = loadedFrom(['cli/picl-idp.ts'], STATIC_IMPORT);
+  expect(files).toContain('app/cli/firefox/command.ts');
+  expect(packages).toEqual(['commander']);
+});
+
+test('the package includes every file and dependency that it imports', () => {
+  const programs = ['app', 'cli']
+    .flatMap((folder) => sourceFilesBelow('.', folder))
+    .filter((file) => file.endsWith('.ts'));
+  const { files, packages } = loadedFrom([...programs, 'cli/start.ts'], STATIC_IMPORT, DYNAMIC_IMPORT);
+  expect(files).toContain('cli/cassandra/jars.ts');
+  const folders = new Set(files.map((file) => file.split('/')[0]));
+  // The docs are shipped but never imported.
+  expect([...folders, 'bin', 'docs'].sort()).toEqual(manifest.files);
+  expect(packages).toContain('esbuild');
+  expect(packages.filter((name) => !(name in manifest.dependencies))).toEqual([]);
+});
+
+test("an installed package's release hash depends on its installed dependencies", () => {
+  const folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
+  const write = (path: string, value: object) => {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), JSON.stringify(value));
+  };
+  const root = join(folder, 'node_modules/picl-idp');
+  for (const file of ['app/main.ts', 'cli/release/pages.ts', 'cli/release/bundle.ts'])
+    write(`node_modules/picl-idp/${file}`, {});
+  write('node_modules/picl-idp/package.json', { name: 'picl-idp', version: '1.0.0', dependencies: { near: '1' } });
+  write('node_modules/near/package.json', { name: 'near', version: '1.0.0', dependencies: { far: '1' } });
+  const withFar = (version: string) => {
+    write('node_modules/far/package.json', { name: 'far', version, dependencies: { near: '1' } });
+    return hashReleaseInputs(root);
+  };
+  const [first, second, again] = ['1.0.0', '1.0.1', '1.0.0'].map(withFar);
+  expect(second).not.toBe(first);
+  expect(again).toBe(first);
+  rmSync(folder, { recursive: true });
+});

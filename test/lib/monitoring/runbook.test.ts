@@ -1,0 +1,95 @@
+/** Tests that every alarm has a runbook entry, and every entry has an alarm. */
+
+import { readFileSync } from 'node:fs';
+import { describe, expect, test } from '@jest/globals';
+import { type AssembledStack, asArray, resourcesOf, type TemplateValue } from '../../../cli/assembly.ts';
+import { anchorOf } from '../../../lib/monitoring/runbook.ts';
+import { projectStacks, sharedStacks } from '../../support/topology/assembly.ts';
+
+const PARTS = ['What it means.', 'First checks.', 'Likely causes.', 'What to do.', 'Resolved when.'];
+
+const text = readFileSync('docs/runbook.md', 'utf8');
+const [, ...sections] = text.split(/^## /m);
+const entries = sections.map((section) => {
+  const [heading = '', ...body] = section.split('\n');
+  return { heading, body: body.join('\n') };
+});
+const alarmsOf = (stacks: readonly AssembledStack[]) =>
+  resourcesOf(stacks, 'AWS::CloudWatch::Alarm').map(({ stack, id, resource }) => ({
+    place: `${stack.name}/${id}`,
+    stack,
+    properties: resource.Properties ?? {},
+  }));
+const alarms = alarmsOf(sharedStacks());
+/** Includes the alarms of `regions/`, for checks that apply to every deployment. */
+const allAlarms = [...alarms, ...alarmsOf(projectStacks())];
+
+test('every alarm links to a runbook entry: add the missing ones to docs/runbook.md', () => {
+  const anchors = entries.map(({ heading }) => anchorOf(heading));
+  const unlinked = allAlarms.filter(({ properties }) => !anchors.includes(anchorIn(properties['AlarmDescription'])));
+  expect(alarms.length).toBeGreaterThan(0);
+  expect(unlinked.map(({ place }) => place)).toEqual([]);
+});
+
+test('every runbook entry belongs to an alarm or a budget', () => {
+  const budgets = resourcesOf(sharedStacks(), 'AWS::Budgets::Budget').map(({ resource }) =>
+    String(Object(resource.Properties?.['Budget']).BudgetName),
+  );
+  const linked = new Set([
+    ...alarms.map(({ properties }) => anchorIn(properties['AlarmDescription'])),
+    ...budgets.map((name) => anchorOf(name.split(' / ')[1] ?? '')),
+  ]);
+  expect(entries.length).toBeGreaterThan(20);
+  expect(entries.map(({ heading }) => heading).filter((heading) => !linked.has(anchorOf(heading)))).toEqual([]);
+});
+
+test('runbook entries have unique anchors', () => {
+  const anchors = entries.map(({ heading }) => anchorOf(heading));
+  expect(new Set(anchors).size).toBe(anchors.length);
+});
+
+test.each(entries)('$heading: has five non-empty parts in the standard order', ({ body }) => {
+  const parts = [...body.matchAll(/^\*\*(.+?)\*\* (\S)/gm)].map(([, part]) => part);
+  expect(parts).toEqual(PARTS);
+});
+
+describe('notifications', () => {
+  test('every alarm notifies its topic when it fires and when it clears', () => {
+    const silent = allAlarms.filter(
+      ({ properties }) =>
+        asArray(properties['AlarmActions']).length === 0 || asArray(properties['OKActions']).length === 0,
+    );
+    expect(silent.map(({ place }) => place)).toEqual([]);
+  });
+
+  test('alarm names are unique literals that start with the environment and the region', () => {
+    const names = alarms.map(({ stack, properties }) => [properties['AlarmName'], stack] as const);
+    const misnamed = names.filter(
+      ([name, { environment, region }]) =>
+        !(typeof name === 'string' && name.startsWith(`${environment} ${region} / `)),
+    );
+    expect(misnamed).toEqual([]);
+    expect(new Set(names.map(([name]) => name)).size).toBe(names.length);
+  });
+
+  test('every region of a clustered environment has alarms and an email subscription', () => {
+    const regions = new Set(
+      sharedStacks()
+        .filter(({ layer }) => layer === 'network')
+        .map(({ environment, region }) => `${environment}-${region}-monitoring`),
+    );
+    expect(new Set(alarms.map(({ stack }) => stack.name))).toEqual(regions);
+    const mailboxes = resourcesOf(sharedStacks(), 'AWS::SNS::Subscription')
+      .filter(({ stack, resource }) => stack.layer === 'monitoring' && resource.Properties?.['Protocol'] === 'email')
+      .map(({ stack }) => stack.name);
+    expect(new Set(mailboxes)).toEqual(regions);
+  });
+});
+
+test("anchorOf follows GitHub's rules for heading anchors", () =>
+  expect(anchorOf("AWS's budget: 4/5 is spent")).toBe('awss-budget-45-is-spent'));
+
+function anchorIn(description: TemplateValue | undefined): string {
+  const [, anchor = 'none'] = / Runbook: docs\/runbook\.md#([a-z0-9-]+)$/.exec(String(description)) ?? [];
+  return anchor;
+}

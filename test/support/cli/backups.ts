@@ -1,0 +1,39 @@
+/** Runs `picl-idp backup` and `restore` in process, and provides sample Sync records. */
+
+import { backupCommand, restoreCommand } from '../../../app/cli/backup/command.ts';
+import { runInProcess } from './picl-idp.ts';
+import type { StoppedBox } from './stopped-box.ts';
+
+export const ANAS = { uid: 101, collection: 'bookmarks' };
+export const KEYS = { uid: 101, collection: 'crypto' };
+export const META = { uid: 101, collection: 'meta' };
+export const GLOBAL = {
+  syncID: 'aaaaaaaaaaaa',
+  storageVersion: 5,
+  engines: { bookmarks: { version: 2, syncID: 'b' } },
+};
+
+export const record = (id: string, payload: string) => ({ id, payload, sortindex: undefined, ttl: undefined });
+export const syncIdIn = (payload: string | undefined) => JSON.parse(payload ?? '{}').syncID;
+
+/** Runs a command, then restores the umask. Rejects with the exit code and output if the command fails. */
+export async function command(...parameters: readonly string[]) {
+  const umask = process.umask();
+  try {
+    const ran = await runInProcess([backupCommand(), restoreCommand()], parameters);
+    if (ran.code !== 0) throw Object.assign(new Error(ran.stderr), ran);
+    return ran;
+  } finally {
+    process.umask(umask);
+  }
+}
+
+/** Creates a Sync user with one bookmark for the account. */
+export function fillRecords(box: StoppedBox, account: string): void {
+  box.addSyncUser(ANAS.uid, account);
+  box.withRecords((records) => {
+    records.write(META, [record('global', JSON.stringify(GLOBAL))]);
+    records.write(KEYS, [record('keys', 'sealed keys')]);
+    records.write(ANAS, [record('a', 'sealed')]);
+  });
+}

@@ -1,0 +1,84 @@
+/** Synthesizes one assembly that all test files share, cached by a hash of the sources. */
+
+import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { type AssembledStack, readAssembly, stacksOf } from '../../../cli/assembly.ts';
+import { readTopology, type Topology } from '../../../cli/topology/model.ts';
+
+/** Inputs of the cache key. `app/` defines the settings, and `cli/topology` runs the synthesis. */
+const SOURCES = ['app', 'lib', 'cli', 'regions', 'test/fixtures', 'cdk.json', 'package-lock.json'];
+const FOLDER = '.build/topology-tests';
+/** No test run takes this long, so an older directory is no longer in use. */
+const STALE_AFTER_MS = 3_600_000;
+
+/** A release hash that differs from the default of `sharedStacks`, to simulate a code change. */
+export const OTHER_RELEASE = '1'.repeat(64);
+
+/** Returns the stacks of the fixture environments. @param contentHash the hash of the release that instances run. */
+export function sharedStacks(contentHash = '0'.repeat(64)): readonly AssembledStack[] {
+  return stacksWrittenBy('test/fixtures/synthesize.ts', contentHash);
+}
+
+/** Returns the stacks of regions/. Use only for assertions that hold for any adopter's configuration. */
+export function projectStacks(): readonly AssembledStack[] {
+  return stacksWrittenBy('cli/topology/synthesize-command.ts', '0'.repeat(64));
+}
+
+function stacksWrittenBy(program: string, contentHash: string): readonly AssembledStack[] {
+  const key = createHash('sha256').update(hashOfSources()).update(program).update(contentHash).digest('hex');
+  const folder = join(FOLDER, key.slice(0, 16));
+  if (!existsSync(folder)) write(program, folder, contentHash);
+  return readAssembly(folder);
+}
+
+/** @throws RangeError if there is no such stack. */
+export function stackNamed(name: string, stacks = sharedStacks()): AssembledStack {
+  const stack = stacks.find((one) => one.name === name);
+  if (stack === undefined) throw new RangeError(`there is no stack ${name}`);
+  return stack;
+}
+
+export function sharedTopology(environment: string): Topology {
+  return readTopology(stacksOf(sharedStacks(), environment));
+}
+
+/** Safe for concurrent Jest workers, because the directory is renamed into place atomically. */
+function write(program: string, folder: string, contentHash: string): void {
+  mkdirSync(FOLDER, { recursive: true });
+  removeLeftOver();
+  const writing = mkdtempSync(join(FOLDER, 'writing-'));
+  execFileSync(process.execPath, [program, writing, contentHash], {
+    env: { ...process.env, NODE_OPTIONS: '' },
+    stdio: ['ignore', 'ignore', 'pipe'],
+  });
+  try {
+    renameSync(writing, folder);
+  } catch (error) {
+    rmSync(writing, { recursive: true, force: true });
+    if (!existsSync(folder)) throw error;
+  }
+}
+
+function removeLeftOver(): void {
+  for (const name of readdirSync(FOLDER)) {
+    const folder = join(FOLDER, name);
+    if (Date.now() - (statSync(folder, { throwIfNoEntry: false })?.mtimeMs ?? 0) > STALE_AFTER_MS) {
+      rmSync(folder, { recursive: true, force: true });
+    }
+  }
+}
+
+function hashOfSources(): string {
+  const hash = createHash('sha256');
+  for (const file of SOURCES.flatMap(filesAt).sort()) hash.update(`${file}\0`).update(readFileSync(file));
+  return hash.digest('hex');
+}
+
+function filesAt(path: string): string[] {
+  if (statSync(path).isFile()) return [path];
+  return readdirSync(path, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => join(entry.parentPath, entry.name));
+}

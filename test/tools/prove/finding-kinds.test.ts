@@ -1,0 +1,62 @@
+/** Tests which findings count as safety violations, and which only miss a performance threshold. */
+
+import { describe, expect, test } from '@jest/globals';
+import type { ScenarioEnvironment } from '../../../tools/prove/environment/environment.ts';
+import { runScenario } from '../../../tools/prove/run-scenario.ts';
+import type { Finding, FindingKind, Scenario } from '../../../tools/prove/scenario.ts';
+import { type Cell, cellFindings } from '../../../tools/prove/scenarios/cells.ts';
+import { loadFindings } from '../../../tools/prove/scenarios/load-findings.ts';
+import type { RequestOutcome } from '../../../tools/prove/services/client.ts';
+
+const brokenKinds = (findings: readonly Finding[]) => findings.filter(({ holds }) => !holds).map(({ kind }) => kind);
+
+describe('the verdict of a scenario', () => {
+  const environment = { mend: async () => undefined } as unknown as ScenarioEnvironment;
+  const broken = (kind: FindingKind): Finding => ({ kind, what: 'a condition', found: '1', holds: false });
+
+  test.each([
+    ['nothing is broken', [], 0, undefined, { pass: true, isSafe: true }],
+    ['a safety finding is broken', [broken('safety')], 0, 'performance', { pass: false, isSafe: false }],
+    ['a performance finding is broken', [broken('performance')], 0, undefined, { pass: false, isSafe: true }],
+    ['its value exceeds a safety bar', [], 2, undefined, { pass: false, isSafe: false }],
+    ['its value exceeds a performance bar', [], 2, 'performance', { pass: false, isSafe: true }],
+  ] as const)('when %s', async (_when, findings, value, barKind, verdict) => {
+    const result = { tried: '', findings, value, unit: '', limit: 1, details: {} };
+    const row: Scenario = { name: 'row', bar: 1, barKind, run: async () => result };
+    expect(await runScenario(row, { environment, seed: 1, scale: 1, progress: () => undefined })).toMatchObject(
+      verdict,
+    );
+  });
+});
+
+test.each<[string, Pick<Cell, 'wanted' | 'got'> & Partial<Cell>, FindingKind[]]>([
+  ['is served as expected', { wanted: 'served', got: 'served' }, []],
+  ['is served after many tries', { wanted: 'served', got: 'served', isSlow: true }, ['performance']],
+  ['gets its 503 late', { wanted: 'unavailable', got: 'unavailable', ms: 11_000 }, ['performance']],
+  ['times out instead of a 503', { wanted: 'unavailable', got: 'unreachable', isSlow: true }, ['performance']],
+  ['is served without a quorum', { wanted: 'unavailable', got: 'served' }, ['safety']],
+  ['is wrongly rejected', { wanted: 'served', got: 'refused with errno 110' }, ['safety']],
+  ['is never served', { wanted: 'served', got: 'unavailable', isSlow: true }, ['safety', 'performance']],
+])('findings broken by an operation that %s', (_what, cell, kinds) => {
+  const prompt: Cell = {
+    case: 'cut',
+    region: 'east',
+    operation: 'sign up',
+    wanted: 'unavailable',
+    got: 'unavailable',
+    ms: 1,
+    isSlow: false,
+  };
+  expect(brokenKinds(cellFindings([prompt, { ...prompt, ...cell }]))).toEqual(kinds);
+});
+
+test.each<[string, RequestOutcome[], FindingKind[]]>([
+  ['one timeout', ['served', 'unreachable'], []],
+  ['many timeouts', ['served', 'unavailable', 'unavailable', 'unreachable', 'unreachable'], ['performance']],
+  ['one rejected request', ['served', 'refused'], ['safety']],
+  ['no served request', ['unavailable'], ['safety']],
+])('findings broken by a load with %s', (_what, endings, kinds) => {
+  const request = { kind: 'poll', home: 'east', asked: 'east', errno: undefined, ms: 1, askedAt: 1 } as const;
+  const load = { answers: endings.map((ending) => ({ ...request, ending })), opened: [], stop: async () => undefined };
+  expect(brokenKinds(loadFindings(load, { from: 0, to: 2 }, { region: 'east', when: 'cut' }))).toEqual(kinds);
+});

@@ -1,0 +1,35 @@
+/** Synthesizes a new release from a modified copy of the sources. */
+
+import { execFile } from 'node:child_process';
+import { cpSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+
+const COPIED_PATHS = ['app', 'bin', 'lib', 'cli', 'regions', 'cdk.json', 'package.json', 'package-lock.json'];
+const WEBHEAD = 'app/services/webhead/main.ts';
+const SYNTH_TIMEOUT_MS = 300_000;
+
+export interface ChangedRelease {
+  /** A copy of the project, which the caller deletes. */
+  readonly root: string;
+  readonly assembly: string;
+}
+
+/** @returns a copy of the sources, which the caller deletes. */
+export function copyProject(): string {
+  const root = mkdtempSync(join(tmpdir(), 'picl-idp-project-'));
+  for (const part of COPIED_PATHS) cpSync(join(process.cwd(), part), join(root, part), { recursive: true });
+  symlinkSync(join(process.cwd(), 'node_modules'), join(root, 'node_modules'));
+  return root;
+}
+
+/** @param statement code that the webhead runs before it starts. */
+export async function makeChangedRelease(statement: string): Promise<ChangedRelease> {
+  const root = copyProject();
+  const file = join(root, WEBHEAD);
+  writeFileSync(file, readFileSync(file, 'utf8').replace(/^await runService\(/m, `${statement}\n$&`));
+  const command = ['--disable-warning=ExperimentalWarning', 'cli/synth.ts'];
+  await promisify(execFile)(process.execPath, command, { cwd: root, timeout: SYNTH_TIMEOUT_MS });
+  return { root, assembly: join(root, 'cdk.out') };
+}

@@ -1,0 +1,36 @@
+/** Tests that the logs of every role reach OpenSearch. */
+
+import { expect, test } from '@jest/globals';
+import { until } from '../../../support/until.ts';
+import type { TestRehearsal } from './rehearsal.ts';
+
+/** The services that write log files. Searching by role would also match lines from the systemd journal. */
+const SERVICES = ['dbwriter', 'keysigner', 'log-router', 'mail-sink', 'ring-node', 'tokenserver', 'webhead'];
+const SEARCH_TIMEOUT_MS = 180_000;
+
+export function logCases(rehearsal: () => TestRehearsal): void {
+  test(
+    '`logs find` returns log lines from every service',
+    async () => {
+      const find = [process.execPath, 'bin/picl-idp.cjs', 'logs', 'find', 'loadtest'];
+      let missing = SERVICES;
+      const areFound = async () => {
+        const words = (await rehearsal().exec('operator', ...find, '--count', 'service')).stdout.split(/\s+/);
+        missing = SERVICES.filter((service) => !words.includes(service));
+        return missing.length === 0;
+      };
+      await until('all lines', areFound, { msMax: SEARCH_TIMEOUT_MS, everyMs: 2000 }).catch(() => undefined);
+      expect(missing).toEqual([]);
+      const ofCassandra = await rehearsal().exec(
+        'operator',
+        ...find,
+        '--role',
+        'ring-node',
+        '--text',
+        'Startup complete',
+      );
+      expect(ofCassandra.stdout).toContain('CassandraDaemon');
+    },
+    SEARCH_TIMEOUT_MS + 30_000,
+  );
+}

@@ -1,0 +1,89 @@
+/**
+ * Generates user traffic against a rehearsal until stdin closes. It runs as a separate process in the sandbox:
+ *   users.ts ACCOUNTS_URL TOKENS_URL EMAIL PASSWORD
+ * It prints one line after signing in, and finally the outcomes per request type as JSON.
+ */
+
+import { setTimeout as wait } from 'node:timers/promises';
+import { makeBrowserIdKeyPair } from '../../../../app/client/browserid.ts';
+import { createAccountsClient } from '../../../../app/client/client.ts';
+import { syncHeaders } from '../../../../tools/rehearse/journey.ts';
+
+const [url = '', tokensUrl = '', email = '', password = ''] = process.argv.slice(2);
+const REQUEST_TIMEOUT_MS = 10_000;
+const HOUR_MS = 3_600_000;
+/** With a shorter pause, these loops would use most of two cores. */
+const PAUSE_MS = 500;
+/** After the test's event has ended, each kind of request is tried this often until it succeeds. */
+const RECOVERY_TRIES_MAX = 10;
+let isRunning = true;
+process.stdin.resume().once('end', () => {
+  isRunning = false;
+});
+
+/** `overloaded`: a timeout, 503 or 504, which load alone can cause. `rejected`: a 4xx. `broken`: anything else, such as a reset or 502. */
+type FailureKind = 'overloaded' | 'rejected' | 'broken';
+
+export interface Outcome {
+  answered: number;
+  /** Whether the last request succeeded. */
+  isServing: boolean;
+  /** Each failure with its start time and duration in ms, and its error message. */
+  readonly failed: { readonly at: number; readonly took: number; readonly said: string; readonly kind: FailureKind }[];
+}
+
+const client = createAccountsClient({ url, retriesMax: 0, timeoutMs: REQUEST_TIMEOUT_MS });
+const outcomes: Record<string, Outcome> = {};
+const keyPair = await makeBrowserIdKeyPair();
+const { sessionToken, ...keys } = await client.login({ email, password, keys: true });
+const { kB } = await client.fetchKeys({ keyFetchToken: '', ...keys });
+const sign = () => client.signCertificate(sessionToken, { publicKey: keyPair.publicKey, durationMs: HOUR_MS });
+const headers = await syncHeaders(keyPair, { certificate: await sign(), kB, tokensUrl, lastsMs: HOUR_MS });
+console.log('begun');
+await Promise.all([
+  repeat('page', () => get(`${url}/pages/`)),
+  repeat('fresh connection', () => get(`${url}/__version__`, { connection: 'close' })),
+  repeat('sign-in', async () => client.destroySession((await client.login({ email, password })).sessionToken)),
+  repeat('certificate', sign),
+  repeat('account status', () => client.emailStatus(sessionToken)),
+  repeat('Sync token', () => get(tokensUrl, headers)),
+]);
+process.stdout.write(JSON.stringify(outcomes));
+process.exit();
+
+async function repeat(kind: string, send: () => Promise<unknown>): Promise<void> {
+  const outcome: Outcome = { answered: 0, isServing: false, failed: [] };
+  outcomes[kind] = outcome;
+  for (let late = 0; isRunning || (!outcome.isServing && late < RECOVERY_TRIES_MAX); late += isRunning ? 0 : 1) {
+    const begunAt = performance.now();
+    try {
+      await send();
+      outcome.answered += 1;
+      outcome.isServing = true;
+    } catch (error) {
+      outcome.isServing = false;
+      const took = Math.round(performance.now() - begunAt);
+      const { cause } = error as Error;
+      outcome.failed.push({
+        at: Math.round(begunAt),
+        took,
+        kind: kindOf(error as Error),
+        said: `${error}${cause === undefined ? '' : `: ${cause}`}`,
+      });
+    }
+    await wait(PAUSE_MS);
+  }
+}
+
+function kindOf({ name, cause, statusCode = 0 }: Error & { readonly statusCode?: number }): FailureKind {
+  if (statusCode >= 400 && statusCode < 500) return 'rejected';
+  const isTimeout = /Timeout|Abort/.test(`${name} ${(cause as Error | undefined)?.name}`);
+  return isTimeout || statusCode === 503 || statusCode === 504 ? 'overloaded' : 'broken';
+}
+
+async function get(target: string, headers: Readonly<Record<string, string>> = {}): Promise<void> {
+  const response = await fetch(target, { headers, signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
+  await response.arrayBuffer();
+  if (response.status !== 200)
+    throw Object.assign(new Error(`${target} returned ${response.status}`), { statusCode: response.status });
+}

@@ -1,0 +1,11 @@
+/** Checks that the resource handlers match the resource types in the templates. */
+
+import { expect, test } from '@jest/globals';
+import { resourcesOf } from '../../../cli/assembly.ts';
+import { HANDLERS } from '../../../tools/trial/handlers/all.ts';
+import { sharedStacks } from '../../support/topology/assembly.ts';
+
+test('every resource type has a handler, and every handler is used', () => {
+  const types = new Set(resourcesOf(sharedStacks()).map(({ resource }) => resource.Type));
+  expect(Object.keys(HANDLERS).sort()).toEqual([...types].sort());
+});

@@ -1,0 +1,50 @@
+/** Baseline worker for signing: one minimal proxy per core in place of the webheads, and one minimal signer. */
+
+import cluster from 'node:cluster';
+import { generateKeyPairSync, sign } from 'node:crypto';
+import { once } from 'node:events';
+import { availableParallelism } from 'node:os';
+import { promisify } from 'node:util';
+import fastify from 'fastify';
+import { Agent, request } from 'undici';
+import { handleParentRequests } from './parent-requests.ts';
+
+const PATH = '/v1/certificate/sign';
+const signAsync = promisify(sign);
+
+if (cluster.isPrimary) {
+  handleParentRequests(async () => {
+    const signer = await start({});
+    for (let count = 1; count < availableParallelism(); count += 1) cluster.fork({ SIGNER: signer });
+    return { url: await start({ SIGNER: signer }) };
+  });
+} else {
+  const { SIGNER } = process.env;
+  const app = fastify();
+  app.post(PATH, SIGNER === undefined ? createSignHandler() : createProxyHandler(SIGNER));
+  // Without `exclusive`, node:cluster would make the signer share its port with the proxies.
+  const url = await app.listen({ host: '127.0.0.1', port: 0, exclusive: SIGNER === undefined });
+  process.send?.(url);
+}
+
+async function start(environment: Readonly<Record<string, string>>): Promise<string> {
+  const [url] = await once(cluster.fork(environment), 'message');
+  return url;
+}
+
+function createSignHandler() {
+  const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
+  return async ({ body }: { readonly body: unknown }) => {
+    const signature = await signAsync('sha256', Buffer.from(JSON.stringify(body)), privateKey);
+    return { cert: signature.toString('base64url') };
+  };
+}
+
+function createProxyHandler(signer: string) {
+  const dispatcher = new Agent();
+  const headers = { 'content-type': 'application/json' };
+  return async ({ body }: { readonly body: unknown }) => {
+    const response = await request(signer + PATH, { dispatcher, method: 'POST', headers, body: JSON.stringify(body) });
+    return response.body.json();
+  };
+}

@@ -1,0 +1,118 @@
+/** Benchmarks of `npm start`: the time until it serves, the memory that it uses, and its latency while a service hangs. */
+
+import { spawn } from 'node:child_process';
+import { mkdtemp } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as wait } from 'node:timers/promises';
+import { createAccountsClient } from '../../app/client/client.ts';
+import { AccountsError } from '../../app/client/errors.ts';
+import { descendantProcesses } from '../../test/support/processes.ts';
+import { type BenchRow, median } from './bench-row.ts';
+import { memoryOfTree } from './memory.ts';
+import { manageProcess } from './processes.ts';
+import { BENCH_PASSWORD, makeSigners } from './signers.ts';
+import type { Workbench } from './workbench.ts';
+
+const READY = /^ready (\S+)(?: \S+)? in \d+ ms$/m;
+const STARTS = 3;
+const IDLE_MS = 5000;
+
+/** Memory of the idle process tree after one login. */
+export const boxMemory: BenchRow = {
+  name: 'box.memory',
+  bar: 440,
+  atMost: true,
+  run: async (bench) => {
+    const { url, pid } = await bench.shared(startBox);
+    const [signer] = await makeSigners(url, 1);
+    await createAccountsClient({ url }).login({ email: signer?.email ?? '', password: BENCH_PASSWORD });
+    await wait(bench.ms(IDLE_MS));
+    const value = await memoryOfTree(pid);
+    return { value, limit: 1, ratio: value, unit: 'MB' };
+  },
+};
+
+export const boxReady: BenchRow = {
+  name: 'box.ready',
+  bar: 3000,
+  atMost: true,
+  run: async (bench) => {
+    const times: number[] = [];
+    for (let start = 0; start < bench.rounds(STARTS); start += 1) {
+      const { readyMs, stop } = await (bench.isBrief ? bench.shared(startBox) : startBox(bench));
+      times.push(readyMs);
+      if (!bench.isBrief) await stop();
+    }
+    const value = median(times);
+    return { value, limit: 1, ratio: value, unit: 'ms' };
+  },
+};
+
+/** The slowest response, 503s included, while the dbwriter, the keysigner or the stretcher hangs. */
+export const boxUnavailable: BenchRow = {
+  name: 'box.unavailable',
+  bar: 2000,
+  atMost: true,
+  run: async (bench) => {
+    const { url, pid } = await bench.shared(startBox);
+    const account = { email: 'unavailable@example.org', password: BENCH_PASSWORD, preVerified: true };
+    const { sessionToken } = await createAccountsClient({ url }).createAccount(account);
+    const client = createAccountsClient({ url, retriesMax: 0 });
+    const { id } = await client.putDevice(sessionToken, { name: 'device', type: 'desktop' });
+    const publicKey = { algorithm: 'RS', n: '1'.repeat(617), e: '65537' } as const;
+    const requests = [
+      () => client.emailStatus(sessionToken),
+      () => client.putDevice(sessionToken, { id, name: 'renamed' }),
+      () => client.signCertificate(sessionToken, { publicKey, durationMs: 60_000 }),
+    ];
+    const times: number[] = [];
+    for (const role of ['dbwriter', 'keysigner', 'stretcher']) {
+      const frozen = (await descendantProcesses(pid)).filter(({ command }) => command.includes(`/${role}.js`));
+      if (frozen.length === 0) throw new Error(`npm start has no ${role} process`);
+      for (const one of frozen) process.kill(one.pid, 'SIGSTOP');
+      try {
+        for (const request of requests) times.push(await latencyOf(request));
+      } finally {
+        for (const one of frozen) process.kill(one.pid, 'SIGCONT');
+      }
+    }
+    const value = Math.max(...times);
+    return { value, limit: 1, ratio: value, unit: 'ms' };
+  },
+};
+
+/** Milliseconds until the request succeeds or gets a 503. */
+async function latencyOf(request: () => Promise<unknown>): Promise<number> {
+  const startedAt = performance.now();
+  await request().catch((error: unknown) => {
+    if (!(error instanceof AccountsError && error.statusCode === 503)) throw error;
+  });
+  return performance.now() - startedAt;
+}
+
+interface Box {
+  readonly url: string;
+  readonly pid: number;
+  /** Time from spawn to the ready line. */
+  readonly readyMs: number;
+  stop(): Promise<void>;
+}
+
+/** Runs `npm start` and waits for its ready line. */
+async function startBox(bench: Workbench): Promise<Box> {
+  const startedAt = performance.now();
+  const data = await mkdtemp(join(bench.folder, 'data-'));
+  const parameters = ['start', '--', '--port', '0', '--mail-port', '0', '--data', data];
+  const { pid, child, end } = manageProcess(bench, 'npm start', (output) =>
+    spawn('npm', parameters, { stdio: ['ignore', 'pipe', output], env: { ...process.env, TMPDIR: bench.folder } }),
+  );
+  let text = '';
+  const url = await new Promise<string>((resolve) => {
+    child.stdout?.setEncoding('utf8').on('data', (chunk: string) => {
+      text += chunk;
+      const [, ready] = READY.exec(text) ?? [];
+      if (ready !== undefined) resolve(ready);
+    });
+  });
+  return { url, pid, readyMs: performance.now() - startedAt, stop: end };
+}

@@ -1,0 +1,41 @@
+/** Creates accounts by calling a dbwriter directly. */
+
+import { readPairSecrets } from '../../../app/platform/secrets.ts';
+import { createServiceCaller } from '../../../app/platform/service-call/caller.ts';
+import { COMMANDS } from '../../../app/storage/commands/table.ts';
+import { createRemoteWriter } from '../../../app/storage/remote/writer.ts';
+import { type Signer, signerOf } from '../signers.ts';
+import type { CreateLoad } from './create-load.ts';
+import { newCreation } from './creations.ts';
+
+const CALL_TIMEOUT_MS = 10_000;
+
+/** Creates `creations` accounts. @throws if any creation fails. */
+export async function createAll({
+  url,
+  secret,
+  creations,
+  inFlight,
+}: CreateLoad): Promise<{ perSecond: number; signers: readonly Signer[] }> {
+  const secrets = await readPairSecrets(secret);
+  const calls = { connectionsMax: inFlight, callsMax: inFlight, timeoutMs: CALL_TIMEOUT_MS };
+  const caller = createServiceCaller({ url, secrets, ...calls });
+  const { createAccount } = createRemoteWriter(COMMANDS, { caller });
+  const inputs = Array.from({ length: creations }, newCreation);
+  const sessions: { email: string; sessionToken: string }[] = [];
+  const worker = async () => {
+    for (let input = inputs.pop(); input !== undefined; input = inputs.pop()) {
+      const created = await createAccount(input);
+      if (created.outcome !== 'created') throw new Error(`expected the outcome "created", got ${created.outcome}`);
+      sessions.push({ email: input.email, sessionToken: created.session.sessionToken });
+    }
+  };
+  const startedAt = performance.now();
+  try {
+    await Promise.all(Array.from({ length: inFlight }, worker));
+  } finally {
+    await caller.close();
+  }
+  const perSecond = (1000 * creations) / (performance.now() - startedAt);
+  return { perSecond, signers: sessions.map(signerOf) };
+}

@@ -1,0 +1,116 @@
+/** Builds `createAccount` inputs, and records the CQL statements that the command executes. */
+
+import { randomBytes } from 'node:crypto';
+import { pino } from 'pino';
+import { createCommands } from '../../../app/services/dbwriter/commands/create-commands.ts';
+import { createLimits } from '../../../app/services/dbwriter/limits/limits.ts';
+import type { CassandraClient } from '../../../app/storage/cassandra/client.ts';
+import { createMicrosecondClock } from '../../../app/storage/cassandra/clock.ts';
+import { createConfirmations } from '../../../app/storage/cassandra/confirmation.ts';
+import { createCassandraStore } from '../../../app/storage/cassandra/store.ts';
+import type { CommandInput } from '../../../app/storage/commands/table.ts';
+import type { BareStatement, Sequence } from './bare-ring.ts';
+
+/** Higher than any recording needs. */
+const UNLIMITED = 1_000_000;
+
+/** Builds a sign-up that also requests keys, as browsers do. The password is already hashed. */
+export function newCreation(): CommandInput<'createAccount'> {
+  const hex = (bytes: number) => randomBytes(bytes).toString('hex');
+  return {
+    email: `bench-${hex(8)}@example.org`,
+    password: { authSalt: hex(32), verifierVersion: 2, verifyHash: hex(32), wrapwrapKey: hex(32) },
+    // Skips the verification email, which is not store work.
+    preVerified: true,
+    wantsKeys: true,
+    mail: {},
+    request: { clientAddress: '192.0.2.1', userAgent: 'bench', acceptLanguage: 'en' },
+  };
+}
+
+/**
+ * Records the statements that the real `createAccount` command executes for a new email address, without a Cassandra
+ * connection.
+ * @param options.region the dbwriter's region.
+ */
+export function createRecorder({
+  region,
+  regions,
+}: {
+  region: string;
+  regions: readonly string[];
+}): () => Promise<Sequence> {
+  const recorder = recordingClient(regions);
+  const now = Date.now;
+  const confirmations = createConfirmations({
+    client: recorder.client,
+    fences: { isFenced: () => false },
+    dataCentre: region,
+    perAddressMax: UNLIMITED,
+    inFlightMax: UNLIMITED,
+    now,
+  });
+  const sessionIdleMs = 86_400_000;
+  const store = createCassandraStore({ client: recorder.client, confirmations, region, now, sessionIdleMs });
+  const commands = createCommands({
+    store,
+    keyring: { currentKeyId: 'a', keys: new Map([['a', randomBytes(32)]]) },
+    limits: createLimits({ store, now, enabled: false, lockout: false, hashKey: randomBytes(32) }),
+    postMail: async () => undefined,
+    publicUrl: 'http://127.0.0.1:1',
+    development: true,
+    sessionIdleMs,
+    now,
+    random: randomBytes,
+    log: pino({ level: 'silent' }),
+  });
+  return async () => {
+    const { outcome } = await commands.createAccount(newCreation());
+    if (outcome !== 'created') throw new Error(`expected the outcome "created" while recording, got ${outcome}`);
+    return recorder.take();
+  };
+}
+
+/** A fake client that records statements. Concurrent statements are grouped into one step. */
+function recordingClient(regions: readonly string[]): { client: CassandraClient; take: () => Sequence } {
+  let steps: BareStatement[][] = [];
+  let current: BareStatement[] | undefined;
+  const record = async <Result>(statement: BareStatement, result: Result): Promise<Result> => {
+    if (current === undefined) {
+      current = [];
+      steps.push(current);
+    }
+    current.push(statement);
+    await new Promise((resolve) => setImmediate(resolve));
+    current = undefined;
+    return result;
+  };
+  const confirmed = {
+    'each-quorum': 'eachQuorum',
+    serial: 'serial',
+    'local-serial': 'localSerial',
+    all: 'all',
+  } as const;
+  const client: CassandraClient = {
+    read: (cql, parameters, options) => {
+      const consistency = options?.confirmed === undefined ? 'localQuorum' : confirmed[options.confirmed];
+      return record({ cql, parameters, consistency }, []);
+    },
+    write: (cql, parameters) => record({ cql, parameters, consistency: 'localQuorum' }, undefined),
+    decide: (cql, parameters, scope) => {
+      const serialConsistency = scope === 'world' ? 'serial' : 'localSerial';
+      return record({ cql, parameters, consistency: 'localQuorum', serialConsistency }, { applied: true });
+    },
+    timestamp: createMicrosecondClock({ now: Date.now }),
+    dataCentres: () => regions,
+    close: async () => undefined,
+  };
+  return {
+    client,
+    take: () => {
+      const taken = steps;
+      steps = [];
+      return taken;
+    },
+  };
+}

@@ -1,0 +1,129 @@
+/** Cassandra benchmarks: cluster startup time, and service throughput compared with the plain driver. */
+
+import { availableParallelism } from 'node:os';
+import { normalizeEmail } from '../../../app/domain/accounts/email-address.ts';
+import { storedTokenId } from '../../../app/domain/accounts/sealing.ts';
+import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
+import { missingClusterPrerequisites } from '../../prove/cluster/prerequisites.ts';
+import type { TestCluster } from '../../prove/cluster/test-cluster.ts';
+import { type BenchRow, compareWithBaseline } from '../bench-row.ts';
+import { createCpuMeter } from '../cpu-time.ts';
+import { type Services, startServices } from '../services.ts';
+import { expectOk, rateOfAll, startBareCassandra, startCreateLoad, startGenerator } from '../workers.ts';
+import type { Sequence } from './bare-ring.ts';
+import { createAll } from './create.ts';
+import { createRecorder } from './creations.ts';
+import { hasRunningCluster, useSharedCluster } from './shared-cluster.ts';
+
+const CORES = availableParallelism();
+const ROUNDS = 9;
+const SIGNERS = 40;
+const SIGNERS_AT_ONCE = 4;
+/** Concurrency of both the polls and the baseline's reads. */
+const POLLS_IN_FLIGHT = 16 * CORES;
+const POLL_MS = 1500;
+const POLL_WARM_UP_MS = 8000;
+const CREATIONS = 200;
+const CREATIONS_IN_FLIGHT = 16;
+/** Concurrency of the warm-up rounds. It ramps up because cold JVMs time out under full load. */
+const WARM_UPS_IN_FLIGHT = [2, 4, 8, CREATIONS_IN_FLIGHT];
+
+const missing = () => (hasRunningCluster() ? [] : missingClusterPrerequisites());
+
+export const ringReady: BenchRow = {
+  name: 'ring.ready',
+  bar: 90,
+  atMost: true,
+  missing: () =>
+    hasRunningCluster()
+      ? ['a cluster to start: PICL_IDP_RING names one that is already running']
+      : missingClusterPrerequisites(),
+  run: async () => {
+    const { readySeconds } = await useSharedCluster();
+    return { value: readySeconds, limit: 1, ratio: readySeconds, unit: 's' };
+  },
+};
+
+/** Status polls through a webhead, compared with their two raw reads: the session and its account. */
+export const cassandraStatusPoll: BenchRow = {
+  name: 'cassandra.status.poll',
+  bar: 0.85,
+  missing,
+  run: async (bench) => {
+    const { ring } = await useSharedCluster();
+    const { region } = servingRegionsOf(ring);
+    const services = await startServices(bench, { ring: ring.access(region) });
+    const generator = startGenerator(bench);
+    const readers = Array.from({ length: CORES }, () => startBareCassandra(bench));
+    await rateOfAll(readers, { kind: 'connect', settings: ring.settings(region, 'webhead') });
+    const creations = bench.count(SIGNERS);
+    const { signers } = await createAll({ ...dbwriterOf(services), creations, inFlight: SIGNERS_AT_ONCE });
+    const sequences = signers.map(({ id, email }) => pollSequence(storedTokenId(id), normalizeEmail(email)));
+    const request = { url: services.url('webhead'), method: 'GET', path: '/v1/recovery_email/status' } as const;
+    const poll = (ms: number) => generator.run({ ...request, signers, connections: POLLS_IN_FLIGHT, ms: bench.ms(ms) });
+    const read = (ms: number) =>
+      rateOfAll(readers, { kind: 'repeat', sequences, inFlight: POLLS_IN_FLIGHT / CORES, ms: bench.ms(ms) });
+    await read(POLL_WARM_UP_MS);
+    await poll(POLL_WARM_UP_MS);
+    const meter = createCpuMeter(services);
+    const result = await compareWithBaseline(bench, {
+      rounds: ROUNDS,
+      bare: () => read(POLL_MS),
+      load: async () => expectOk(await meter.during(() => poll(POLL_MS))),
+    });
+    return { ...result, unit: 'polls/s', processorMs: meter.perRequest() };
+  },
+};
+
+function pollSequence(storedId: string, normalizedEmail: string): Sequence {
+  const consistency = 'localQuorum';
+  return [
+    [{ cql: STATEMENTS.readSession, parameters: [storedId], consistency }],
+    [{ cql: STATEMENTS.readAccount, parameters: [normalizedEmail], consistency }],
+  ];
+}
+
+/** Account creation through a dbwriter, with a session and a key fetch token, compared with its raw statements. */
+export const cassandraCreate: BenchRow = {
+  name: 'cassandra.create',
+  bar: 0.7,
+  missing,
+  run: async (bench) => {
+    const { ring } = await useSharedCluster();
+    const { region, regions } = servingRegionsOf(ring);
+    const services = await startServices(bench, { ring: ring.access(region) });
+    const creator = startCreateLoad(bench);
+    const bare = startBareCassandra(bench);
+    const record = createRecorder({ region, regions });
+    await bare.run({ kind: 'connect', settings: ring.settings(region, 'dbwriter') });
+    const creations = bench.count(CREATIONS);
+    const create = (inFlight = CREATIONS_IN_FLIGHT) => creator.run({ ...dbwriterOf(services), creations, inFlight });
+    const send = async (inFlight = CREATIONS_IN_FLIGHT) => {
+      const sequences: Sequence[] = [];
+      while (sequences.length < creations) sequences.push(await record());
+      return (await bare.run({ kind: 'once', sequences, inFlight })).perSecond;
+    };
+    for (const inFlight of WARM_UPS_IN_FLIGHT) {
+      await create(inFlight);
+      await send(inFlight);
+    }
+    const meter = createCpuMeter(services);
+    const result = await compareWithBaseline(bench, {
+      rounds: ROUNDS,
+      bare: () => send(),
+      load: async () => (await meter.during(() => create())).perSecond,
+    });
+    return { ...result, unit: 'creations/s', processorMs: meter.perRequest() };
+  },
+};
+
+/** Returns the dbwriter's URL and a reference to the secret that webheads sign calls with. */
+function dbwriterOf(services: Services): { readonly url: string; readonly secret: string } {
+  return { url: services.url('dbwriter'), secret: services.secrets.webheadToDbwriter };
+}
+
+/** Returns the region under test and all serving regions. */
+function servingRegionsOf({ description }: TestCluster): { region: string; regions: readonly string[] } {
+  const regions = description.regions.filter(({ holds }) => holds === 'everything').map(({ name }) => name);
+  return { region: regions[0] ?? '', regions };
+}

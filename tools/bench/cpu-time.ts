@@ -1,0 +1,58 @@
+/**
+ * Measures services' CPU time per request, which determines instance counts and is independent of other load on the
+ * host.
+ */
+
+import { readFile } from 'node:fs/promises';
+import { descendantProcesses } from '../../test/support/processes.ts';
+import type { Services } from './services.ts';
+
+/** `/proc` reports CPU time in ticks of 10 ms. */
+const TICK_MS = 10;
+/** Indexes of utime and stime in `/proc/PID/stat`, counted after the process name, which can contain spaces. */
+const UTIME = 11;
+const STIME = 12;
+const STRETCHER = /\bstretcher\.js\b/;
+
+export interface CpuMeter {
+  /** Runs a load, and accumulates its CPU time and response count. */
+  during<Report extends { readonly answered: number }>(load: () => Promise<Report>): Promise<Report>;
+  /** CPU ms per request by role, over all loads. The password hashing process is listed separately as `stretcher`. */
+  perRequest(): Readonly<Record<string, number>>;
+}
+
+export function createCpuMeter(services: Services): CpuMeter {
+  const cpuMsByRole = new Map<string, number>();
+  let answered = 0;
+  return {
+    during: async (load) => {
+      const before = await timesOf(services);
+      const report = await load();
+      for (const [name, ms] of await timesOf(services))
+        cpuMsByRole.set(name, (cpuMsByRole.get(name) ?? 0) + ms - (before.get(name) ?? 0));
+      answered += report.answered;
+      return report;
+    },
+    perRequest: () => Object.fromEntries([...cpuMsByRole].map(([name, ms]) => [name, ms / answered])),
+  };
+}
+
+/** Returns each role's total CPU time in ms, including its child processes. */
+async function timesOf({ roles, process }: Services): Promise<ReadonlyMap<string, number>> {
+  const times = new Map<string, number>();
+  for (const role of roles) {
+    const { pid } = process(role);
+    for (const one of [{ pid, command: '' }, ...(await descendantProcesses(pid))]) {
+      const name = STRETCHER.test(one.command) ? 'stretcher' : role;
+      times.set(name, (times.get(name) ?? 0) + (await cpuTimeOf(one.pid)));
+    }
+  }
+  return times;
+}
+
+/** Returns the total CPU time of a process in ms. */
+export async function cpuTimeOf(pid: number): Promise<number> {
+  const stat = await readFile(`/proc/${pid}/stat`, 'utf8');
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  return TICK_MS * (Number(fields[UTIME]) + Number(fields[STIME]));
+}

@@ -1,0 +1,104 @@
+/** Bulk-loads a SQLite store with accounts and one session each, for benchmarks of large stores. */
+
+import { createHash, randomBytes } from 'node:crypto';
+import { sealHawkKey, storedTokenId } from '../../app/domain/accounts/sealing.ts';
+import { deriveToken } from '../../app/domain/accounts/tokens.ts';
+import type { AccountRow, Tables } from '../../app/storage/sql/schema.ts';
+import { insertInBulk } from './insert-in-bulk.ts';
+
+/** The Hawk credentials of a seeded session. */
+interface FilledSession {
+  /** 64 hex characters; the Hawk id. */
+  readonly id: string;
+  /** 64 hex characters; the Hawk key. */
+  readonly key: string;
+}
+
+interface FillOptions {
+  /** Path of the SQLite file, created when missing. No other process may write to it. */
+  readonly file: string;
+  readonly accounts: number;
+  /** How many sessions get working credentials, spread evenly. The rest are filler. */
+  readonly sessionsUsable: number;
+  readonly progress: (text: string) => void;
+}
+
+/** Fills a new store, at about a million accounts in 20 s. The data is not durable until it returns. */
+export async function fillStore(options: FillOptions): Promise<readonly FilledSession[]> {
+  const { file, accounts, sessionsUsable, progress } = options;
+  const now = Date.now();
+  const usableEvery = Math.max(1, Math.floor(accounts / sessionsUsable));
+  const usable: FilledSession[] = [];
+  await insertInBulk({ file, count: accounts, progress }, (number, insert) => {
+    const made = number % usableEvery === 0 ? usableSession() : undefined;
+    insert('accounts', accountRow(number, now));
+    insert('sessions', sessionRow(number, { now, made }));
+    if (made !== undefined) usable.push(made.shown);
+  });
+  return usable;
+}
+
+/** Returns the email address of the seeded account with this zero-based index. */
+export function filledEmail(number: number): string {
+  return `filled${number}@example.org`;
+}
+
+/** Hashed keys are distributed over the indexes like real, random ones. */
+function digest(kind: string, number: number): string {
+  return createHash('sha256').update(`${kind} ${number}`).digest('hex');
+}
+
+function accountRow(number: number, now: number): AccountRow {
+  const bytes = digest('account', number);
+  return {
+    uid: bytes.slice(0, 32),
+    normalizedEmail: filledEmail(number),
+    email: filledEmail(number),
+    verified: 1,
+    generation: now,
+    keysChangedAt: now,
+    createdAt: now,
+    verifierVersion: 2,
+    authSalt: bytes,
+    // Realistic length, but not decryptable.
+    sealedSecrets: `none.${bytes.repeat(4).slice(0, 248)}`,
+    sealedEmailCode: `none.${bytes.repeat(2).slice(0, 88)}`,
+    sealedUnlockCode: null,
+    lockedAt: null,
+    locale: 'en',
+    deadAt: null,
+    spelling: null,
+    spellingGeneration: null,
+  };
+}
+
+function sessionRow(
+  number: number,
+  { now, made }: { now: number; made?: ReturnType<typeof usableSession> | undefined },
+): Tables['sessions'] {
+  const filler = digest('session', number);
+  return {
+    storedId: filler,
+    sealedHawkKey: filler.repeat(2).slice(0, 96),
+    ...made?.stored,
+    uid: digest('account', number).slice(0, 32),
+    generation: now,
+    createdAt: now,
+    lastAccessAt: now,
+    syncedAt: null,
+    userAgent: 'Mozilla/5.0 (X11; Linux x86_64; rv:45.0) Gecko/20100101 Firefox/45.0',
+    deviceId: null,
+    clientId: null,
+    scope: null,
+    lineage: null,
+    origin: null,
+    deadAt: null,
+  };
+}
+
+function usableSession() {
+  const { tokenId, hawkKey } = deriveToken('sessionToken', randomBytes(32));
+  const id = tokenId.toString('hex');
+  const stored = { storedId: storedTokenId(id), sealedHawkKey: sealHawkKey(hawkKey, id) };
+  return { stored, shown: { id, key: hawkKey.toString('hex') } };
+}

@@ -1,0 +1,69 @@
+/**
+ * The `keysigner.sign` benchmark: one keysigner on one core with full request batches, compared with raw RSA on that
+ * core.
+ */
+
+import { availableParallelism } from 'node:os';
+import { readPairSecrets } from '../../app/platform/secrets.ts';
+import { MAX_SIGNATURE_BATCH, SIGNATURE_BATCH_PATH } from '../../app/services/keysigner/signature-batch.ts';
+import { type BenchRow, compareWithBaseline } from './bench-row.ts';
+import { createCpuMeter } from './cpu-time.ts';
+import { startServices } from './services.ts';
+import { expectOk, startBareWork, startGenerator } from './workers.ts';
+
+const CORE = 0;
+const GENERATOR_CORE = availableParallelism() - 1;
+const SLICE_MS = 700;
+const LOAD_MS = 1000;
+const WARM_UP_MS = 2500;
+const CONNECTIONS = 8;
+const ROUNDS = 9;
+
+/** A full batch, as a busy webhead sends it. Rejected requests would show up as a rate above raw RSA. */
+const GROUP = JSON.stringify({
+  requests: Array.from({ length: MAX_SIGNATURE_BATCH }, () => ({
+    path: '/v1/certificates',
+    body: {
+      uid: 'ab'.repeat(16),
+      email: 'somebody@example.org',
+      generation: 1_700_000_000_000,
+      lastAuthAt: 1_700_000_000,
+      keysChangedAt: 1_700_000_000_000,
+      deviceId: null,
+      publicKey: { algorithm: 'RS', n: '1'.repeat(617), e: '65537' },
+      durationMs: 3_600_000,
+    },
+  })),
+});
+
+export const keysignerSign: BenchRow = {
+  name: 'keysigner.sign',
+  bar: 0.75,
+  run: async (bench) => {
+    const services = await startServices(bench, { roles: ['keysigner'], core: CORE });
+    const { current } = await readPairSecrets(services.secrets.webheadToKeysigner);
+    const generator = startGenerator(bench, GENERATOR_CORE);
+    const bareWork = startBareWork(bench, { core: CORE });
+    const load = async (ms: number) => {
+      const report = await generator.run({
+        url: services.url('keysigner'),
+        method: 'POST',
+        path: SIGNATURE_BATCH_PATH,
+        body: GROUP,
+        signers: [current],
+        connections: bench.count(CONNECTIONS),
+        ms: bench.ms(ms),
+      });
+      const { answered, perSecond } = report;
+      return { ...report, answered: MAX_SIGNATURE_BATCH * answered, perSecond: MAX_SIGNATURE_BATCH * perSecond };
+    };
+    await load(WARM_UP_MS);
+    const meter = createCpuMeter(services);
+    const result = await compareWithBaseline(bench, {
+      rounds: ROUNDS,
+      bare: async () => (await bareWork.run({ kind: 'rsa', ms: bench.ms(SLICE_MS) })).perSecond,
+      load: async () => expectOk(await meter.during(() => load(LOAD_MS))),
+    });
+    return { ...result, unit: 'signatures/s', processorMs: meter.perRequest() };
+  },
+};

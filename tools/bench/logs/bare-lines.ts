@@ -1,0 +1,57 @@
+/**
+ * Baseline worker for the log router: appends lines to a file and bulk-indexes them, without receiving, parsing or
+ * rereading them.
+ */
+
+import { open } from 'node:fs/promises';
+import { Pool } from 'undici';
+import { handleParentRequests } from '../parent-requests.ts';
+import { makeLines } from './sample-lines.ts';
+
+export interface BareLines {
+  readonly file: string;
+  readonly searchUrl: string;
+  readonly lines: number;
+}
+
+/** Roughly the router's batch sizes for writing and for indexing. */
+const WRITE_LINES = 128;
+const BULK_LINES = 2000;
+const CALLS = 4;
+
+let pool: Pool | undefined;
+
+handleParentRequests(async ({ file, searchUrl, lines }: BareLines) => {
+  pool ??= new Pool(searchUrl, { connections: CALLS, pipelining: 1 });
+  const entries = makeLines('bare', lines).map(({ id, text }) => ({
+    text: `${text}\n`,
+    row: `{"create":{"_index":"picl-idp-lines-2026.12.22","_id":"${id}"}}\n${text}\n`,
+  }));
+  const startedAt = performance.now();
+  await Promise.all([appendAll(file, entries), sendAll(pool, entries)]);
+  return { perSecond: (1000 * lines) / (performance.now() - startedAt) };
+});
+
+type Entries = readonly { readonly text: string; readonly row: string }[];
+
+async function appendAll(path: string, entries: Entries): Promise<void> {
+  const file = await open(path, 'a');
+  for (let start = 0; start < entries.length; start += WRITE_LINES) {
+    const batch = entries.slice(start, start + WRITE_LINES);
+    await file.write(batch.map(({ text }) => text).join(''));
+  }
+  await file.close();
+}
+
+async function sendAll(search: Pool, entries: Entries): Promise<void> {
+  let start = 0;
+  const send = async () => {
+    while (start < entries.length) {
+      const body = entries.slice(start, start + BULK_LINES).map(({ row }) => row);
+      start += BULK_LINES;
+      const response = await search.request({ method: 'POST', path: '/_bulk', body: body.join('') });
+      await response.body.json();
+    }
+  };
+  await Promise.all(Array.from({ length: CALLS }, send));
+}

@@ -1,0 +1,159 @@
+/** The `logs.lag` benchmark: the delay from writing a log line until it is searchable in OpenSearch. */
+
+import { mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as wait } from 'node:timers/promises';
+import { createSegmentWriter } from '../../../app/platform/log-segments.ts';
+import { missingForCassandra } from '../../../cli/cassandra/jars.ts';
+import { linesTemplate } from '../../../cli/logs/template.ts';
+import { createTestCa, makeFolders, startAgent, unpackPrograms } from '../../../test/app/host/log-agent/rig.ts';
+import { startOpenSearch } from '../../opensearch/server.ts';
+import type { BenchRow } from '../bench-row.ts';
+import type { Workbench } from '../workbench.ts';
+import { startRouter } from './router.ts';
+import { makeLines, type SampleLine } from './sample-lines.ts';
+
+const CORE = 0;
+const LINES_PER_SECOND = 2000;
+const LINES = 60_000;
+/** Every nth line is sampled. */
+const PROBE_EVERY = 40;
+const WRITE_EVERY_MS = 10;
+const POLL_INTERVAL_MS = 100;
+/** Roughly the router's batching delay. */
+const BULK_EVERY_MS = 250;
+const QUANTILE = 0.99;
+const INDEX = `picl-idp-lines-${new Date().toISOString().slice(0, 10).replaceAll('-', '.')}`;
+
+/**
+ * Runs an agent, a router and a real OpenSearch on one host. The details show the baseline: the same lines sent
+ * directly to OpenSearch.
+ */
+export const logsLag: BenchRow = {
+  name: 'logs.lag',
+  bar: 10,
+  atMost: true,
+  // Like Cassandra, OpenSearch needs Java and Maven.
+  missing: missingForCassandra,
+  run: async (bench) => {
+    const searchUrl = await startSearch(bench);
+    const write = await startPipeline(bench, searchUrl);
+    // Warm up the pipeline.
+    await measureLag(bench, { searchUrl, write, prefix: 'first', lines: LINES / 4 });
+    const value = await measureLag(bench, { searchUrl, write, prefix: 'whole', lines: LINES });
+    const bulks = sendBulks(searchUrl);
+    const limit = await measureLag(bench, { searchUrl, write: bulks.write, prefix: 'bare', lines: LINES });
+    await bulks.end();
+    const details = [`lag of OpenSearch alone: ${limit.toFixed(1)} s`];
+    return { value, limit: 1, ratio: value, unit: 's', details };
+  },
+};
+
+async function startSearch(bench: Workbench): Promise<string> {
+  const { url, stop } = await startOpenSearch(join(bench.folder, 'search'));
+  bench.atEnd(stop);
+  await sendRequest(`${url}/_index_template/picl-idp-lines`, 'PUT', linesTemplate({ machines: 1 }));
+  // Create the index now, because an auto-created index is briefly unsearchable.
+  await sendRequest(`${url}/${INDEX}`, 'PUT', {});
+  return url;
+}
+
+/** @returns a function that writes a log line as a service would */
+async function startPipeline(bench: Workbench, searchUrl: string): Promise<(line: SampleLine) => void> {
+  await unpackPrograms();
+  const ca = await createTestCa();
+  const port = await startRouter(bench, {
+    searchUrl,
+    certificate: await ca.writeRouterSecret(bench.folder),
+    core: CORE,
+  });
+  const folders = makeFolders(bench.folder);
+  const agent = await startAgent({ folders, secret: await ca.writeAgentSecret(bench.folder), port });
+  bench.atEnd(() => agent.end('SIGKILL'));
+  const folder = join(folders.segments, 'webhead');
+  await mkdir(folder);
+  const onDropped = (lines: number) => bench.fail(new Error(`${lines} lines could not be written`));
+  const write = createSegmentWriter({ folder, onDropped });
+  return ({ text }) => write(`${text}\n`);
+}
+
+/** Sends lines directly to OpenSearch in periodic bulk requests. */
+function sendBulks(searchUrl: string) {
+  let rows: string[] = [];
+  const ending = new AbortController();
+  const send = async () => {
+    while (!ending.signal.aborted) {
+      const body = rows.join('');
+      rows = [];
+      if (body !== '') await sendRequest(`${searchUrl}/_bulk?filter_path=errors`, 'POST', body);
+      await wait(BULK_EVERY_MS);
+    }
+  };
+  const sent = send();
+  return {
+    write: ({ id, text }: SampleLine) => void rows.push(`{"create":{"_index":"${INDEX}","_id":"${id}"}}\n${text}\n`),
+    end: () => {
+      ending.abort();
+      return sent;
+    },
+  };
+}
+
+interface Load {
+  readonly searchUrl: string;
+  readonly write: (line: SampleLine) => void;
+  readonly prefix: string;
+  readonly lines: number;
+}
+
+/** Writes lines at a fixed rate, and polls until all sampled lines are found. @returns the p99 lag in seconds */
+async function measureLag(bench: Workbench, { searchUrl, write, prefix, lines }: Load): Promise<number> {
+  const made = makeLines(prefix, bench.count(lines));
+  const wanted = new Map<string, number>();
+  const lags: number[] = [];
+  const writeAll = async () => {
+    const startedAt = performance.now();
+    for (let next = 0; next < made.length; ) {
+      const due = Math.ceil(((performance.now() - startedAt) * LINES_PER_SECOND) / 1000);
+      for (const line of made.slice(next, due)) {
+        if (next % PROBE_EVERY === 0) wanted.set(line.id, performance.now());
+        write(line);
+        next += 1;
+      }
+      await wait(WRITE_EVERY_MS);
+    }
+  };
+  let isWritten = false;
+  const written = writeAll().then(() => {
+    isWritten = true;
+  });
+  while (!isWritten || wanted.size > 0) {
+    await wait(POLL_INTERVAL_MS);
+    for (const id of await findIds(searchUrl, [...wanted.keys()])) {
+      lags.push((performance.now() - (wanted.get(id) ?? Number.NaN)) / 1000);
+      wanted.delete(id);
+    }
+    bench.progress(`${prefix}: ${lags.length} of ${Math.ceil(made.length / PROBE_EVERY)} lines found`);
+  }
+  await written;
+  return lags.toSorted((left, right) => left - right)[Math.floor(QUANTILE * lags.length)] ?? Number.NaN;
+}
+
+async function findIds(searchUrl: string, ids: readonly string[]): Promise<readonly string[]> {
+  if (ids.length === 0) return [];
+  const query = { query: { ids: { values: ids } }, size: ids.length, _source: false };
+  const url = `${searchUrl}/${INDEX}/_search?filter_path=hits.hits._id`;
+  const response = (await sendRequest(url, 'POST', query)) as { hits?: { hits: readonly { _id: string }[] } };
+  return (response.hits?.hits ?? []).map(({ _id: id }) => id);
+}
+
+/** @throws on an unsuccessful status */
+async function sendRequest(url: string, method: 'POST' | 'PUT', body: object | string): Promise<unknown> {
+  const response = await fetch(url, {
+    method,
+    headers: { 'content-type': 'application/json' },
+    body: typeof body === 'string' ? body : JSON.stringify(body),
+  });
+  if (!response.ok) throw new Error(`OpenSearch responded with status ${response.status}: ${await response.text()}`);
+  return response.json();
+}

@@ -1,0 +1,102 @@
+/** Manages a benchmark's child processes. They are killed when it finishes, and an early exit fails it. */
+
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, fstatSync, openSync, readSync } from 'node:fs';
+import { join } from 'node:path';
+import { descendantProcesses } from '../../test/support/processes.ts';
+import type { Workbench } from './workbench.ts';
+
+const OUTPUT_TAIL_BYTES_MAX = 2000;
+/** Speeds up the start of our programs. Not used when a command's own startup is being measured. */
+export const COMPILE_CACHE = { NODE_COMPILE_CACHE: join(process.cwd(), '.cache/node') };
+
+export interface ManagedProcess {
+  readonly pid: number;
+  readonly child: ChildProcess;
+  /** The last output of the process, formatted for appending to an error message. */
+  outputTail(): string;
+  /** Kills the process early, without failing the benchmark. */
+  end(): Promise<void>;
+}
+
+/**
+ * Starts a process that must run until the benchmark finishes.
+ * @param start receives a file descriptor for the output. Reading a pipe would take CPU time from the measurement.
+ */
+export function manageProcess(bench: Workbench, name: string, start: (output: number) => ChildProcess): ManagedProcess {
+  const managed = startProcess(bench, start);
+  const fail = (code: number | null, signal: string | null) =>
+    bench.fail(new Error(`${name} exited with ${signal ?? code}${managed.outputTail()}`));
+  managed.child.once('exit', fail);
+  const end = async () => {
+    managed.child.off('exit', fail);
+    await managed.end();
+  };
+  return { ...managed, end };
+}
+
+/**
+ * Runs a command to completion.
+ * @returns its duration in ms
+ * @throws Error with the end of its stderr if it fails.
+ */
+export async function timeCommand(
+  bench: Workbench,
+  [command = '', ...parameters]: readonly string[],
+  environment: Readonly<Record<string, string>>,
+): Promise<number> {
+  const startedAt = performance.now();
+  const { child, outputTail } = startProcess(bench, (output) =>
+    spawn(command, parameters, { env: { ...process.env, ...environment }, stdio: ['ignore', 'ignore', output] }),
+  );
+  const [code, signal] = await once(child, 'exit');
+  const ms = performance.now() - startedAt;
+  if (code !== 0) throw new Error(`${[command, ...parameters].join(' ')} exited with ${signal ?? code}${outputTail()}`);
+  return ms;
+}
+
+/** Pins all threads of a process to one core. */
+export function bindToCore({ pid }: ManagedProcess, core: number): void {
+  const { status, stderr, error } = spawnSync('taskset', ['-a', '-c', '-p', String(core), String(pid)]);
+  if (status !== 0) throw new Error(`taskset (Debian: util-linux) failed: ${error?.message ?? stderr}`);
+}
+
+function startProcess(bench: Workbench, start: (output: number) => ChildProcess): ManagedProcess {
+  const output = openSync(join(bench.folder, `${crypto.randomUUID()}.log`), 'a+');
+  const child = start(output);
+  child.once('error', bench.fail);
+  const end = () => killTree(child);
+  bench.atEnd(async () => {
+    await end();
+    closeSync(output);
+  });
+  return { child, pid: child.pid ?? 0, outputTail: () => tailOf(output), end };
+}
+
+/** Kills a process and its descendants with SIGKILL. */
+async function killTree(child: ChildProcess): Promise<void> {
+  if (child.pid === undefined || child.exitCode !== null || child.signalCode !== null) return;
+  // Listen first: a signal to the process group may kill the child while its descendants are being listed.
+  const ended = once(child, 'exit');
+  const below = await descendantProcesses(child.pid);
+  child.kill('SIGKILL');
+  for (const { pid } of below) killIfRunning(pid);
+  await ended;
+}
+
+function killIfRunning(pid: number): void {
+  try {
+    process.kill(pid, 'SIGKILL');
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error;
+  }
+}
+
+function tailOf(file: number): string {
+  const { size } = fstatSync(file);
+  const bytes = Buffer.alloc(Math.min(size, OUTPUT_TAIL_BYTES_MAX));
+  readSync(file, bytes, { position: size - bytes.length });
+  const text = bytes.toString().trim();
+  return text === '' ? '' : `:\n${text}`;
+}

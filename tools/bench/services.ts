@@ -1,0 +1,122 @@
+/** Starts services for a benchmark from the release bundle, with the settings of `npm start`. */
+
+import { get } from 'node:http';
+import { join } from 'node:path';
+import { setTimeout as wait } from 'node:timers/promises';
+import { storageNodeOf } from '../../app/box/built-in-storage.ts';
+import type { CassandraConnection } from '../../app/box/cassandra/cluster.ts';
+import { type DataFolder, ensureStorageNodeSecret, openDataFolder } from '../../app/box/data-folder.ts';
+import { readBox } from '../../app/box/options.ts';
+import { findPorts } from '../../app/box/ports.ts';
+import { forkRole } from '../../app/box/role-process.ts';
+import { planBox, type Role } from '../../app/box/roles.ts';
+import { buildRelease } from '../../cli/release/build.ts';
+import { bindToCore, COMPILE_CACHE, type ManagedProcess, manageProcess } from './processes.ts';
+import type { Workbench } from './workbench.ts';
+
+const ROOT = process.cwd();
+const READY_TIMEOUT_MS = 60_000;
+const POLL_INTERVAL_MS = 50;
+const PROBE_TIMEOUT_MS = 5000;
+/** The roles that the accounts API needs. */
+const ACCOUNT_ROLES: readonly Role['name'][] = ['mail-sink', 'keysigner', 'dbwriter', 'webhead'];
+
+interface ServicesOptions {
+  /** @default ACCOUNT_ROLES */
+  readonly roles?: readonly Role['name'][];
+  /** The data folder, which may already contain a store. @default the benchmark's temporary directory */
+  readonly folder?: string;
+  /** Additional options for `npm start`. */
+  readonly parameters?: readonly string[];
+  /** Overrides for the box's settings. */
+  readonly changes?: Readonly<Record<string, string>>;
+  /** The Cassandra cluster to use. @default SQLite */
+  readonly ring?: CassandraConnection;
+  /** Pins the services to this core. @default all cores */
+  readonly core?: number | undefined;
+  /** A module to preload into each service, relative to the project root. */
+  readonly preload?: string;
+}
+
+export interface Services {
+  /** Returns a role's base URL. */
+  url(role: Role['name']): string;
+  process(role: Role['name']): ManagedProcess;
+  readonly roles: readonly Role['name'][];
+  /** References to the services' shared secrets. */
+  readonly secrets: DataFolder['secrets'];
+}
+
+/**
+ * Creates a data folder and its secrets. Call it before seeding, because a box with data but no secrets does not start.
+ */
+export async function createDataFolder(folder: string): Promise<void> {
+  (await openDataFolder(folder)).release();
+}
+
+/** Starts the roles and waits until all are healthy. @throws Error on timeout. */
+export async function startServices(bench: Workbench, options: ServicesOptions = {}): Promise<Services> {
+  const { roles = ACCOUNT_ROLES, folder = bench.folder, parameters = [], changes, ring, core, preload } = options;
+  // A brief run starts one webhead instead of one per core, to save startup time.
+  const brief = bench.isBrief ? ['--processes', '1'] : [];
+  const config = readBox({ parameters: ['--data', folder, ...brief, ...parameters], environment: {} });
+  const data = await openDataFolder(folder);
+  bench.atEnd(data.release);
+  const ports = await findPorts({
+    webhead: 0,
+    mailHttp: 0,
+    mailSmtp: 0,
+    dbwriter: 0,
+    keysigner: 0,
+    tokenserver: 0,
+    syncstorage: roles.includes('syncstorage') ? 0 : undefined,
+  });
+  await ensureStorageNodeSecret(data, storageNodeOf(config, ports.syncstorage));
+  const release = buildRelease({ root: ROOT, releases: join(ROOT, 'dist') }).folder;
+  const plan = planBox(config, { ports, data, release, ring });
+  // The services' temporary files are deleted with the benchmark's directory.
+  const own = { TMPDIR: bench.folder, ...COMPILE_CACHE };
+  const started = plan.roles
+    .filter(({ name }) => roles.includes(name))
+    .map((role) => {
+      const program = join(release, `${role.name}.js`);
+      const settings = { ...own, ...role.settings, ...changes };
+      const nodeFlags = preload === undefined ? role.nodeFlags : [...role.nodeFlags, `--import=${preload}`];
+      const start = (output: number) => forkRole({ program, settings, nodeFlags, output });
+      return { ...role, kept: manageProcess(bench, role.name, start) };
+    });
+  for (const role of started) {
+    await waitUntilHealthy(role);
+    if (core !== undefined) bindToCore(role.kept, core);
+  }
+  const roleOf = (name: Role['name']) => {
+    const role = started.find((one) => one.name === name);
+    if (role === undefined) throw new RangeError(`${name} was not started`);
+    return role;
+  };
+  return {
+    roles,
+    secrets: data.secrets,
+    url: (name) => new URL(roleOf(name).heartbeatUrl).origin,
+    process: (name) => roleOf(name).kept,
+  };
+}
+
+async function waitUntilHealthy({ name, heartbeatUrl, kept }: Role & { readonly kept: ManagedProcess }): Promise<void> {
+  const deadline = Date.now() + READY_TIMEOUT_MS;
+  while (!(await isServing(heartbeatUrl))) {
+    if (Date.now() > deadline) throw new Error(`${name} did not become healthy${kept.outputTail()}`);
+    await wait(POLL_INTERVAL_MS);
+  }
+}
+
+function isServing(url: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    const request = get(url, { agent: false, timeout: PROBE_TIMEOUT_MS }, (response) => {
+      response.resume();
+      resolve(response.statusCode === 200);
+    });
+    request.on('timeout', () => request.destroy());
+    request.on('error', () => resolve(false));
+  });
+}

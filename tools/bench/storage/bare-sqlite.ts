@@ -1,0 +1,57 @@
+/**
+ * Baseline worker for the storage service: writes the same records directly to SQLite, with the same tables, pragmas
+ * and transactions.
+ */
+
+import type { DatabaseSync } from 'node:sqlite';
+import { openRecords } from '../../../app/services/syncstorage/store/database.ts';
+import { handleParentRequests } from '../parent-requests.ts';
+import { makeRecords, type SampleRecord } from './records.ts';
+
+export interface BareStorageWork {
+  readonly file: string;
+  /** Each user's `records` records are written in one transaction. Both counts must stay the same for a given file. */
+  readonly users: number;
+  readonly records: number;
+  /** Rewrites the records for this long. If unset, writes them once. */
+  readonly ms?: number;
+}
+
+let open:
+  | { readonly file: string; readonly made: RecordsByUser; readonly write: ReturnType<typeof prepareWrite> }
+  | undefined;
+type RecordsByUser = readonly (readonly SampleRecord[])[];
+
+handleParentRequests(async ({ file, users, records, ms = 0 }: BareStorageWork) => {
+  if (open?.file !== file) {
+    const made = Array.from({ length: users }, (_, user) => makeRecords(user * records, records));
+    open = { file, made, write: prepareWrite(openRecords(file)) };
+  }
+  const startedAt = performance.now();
+  let count = 0;
+  while (count < users || performance.now() - startedAt < ms) {
+    const user = count % users;
+    open.write(user + 1, open.made[user] ?? []);
+    count += 1;
+  }
+  return { perSecond: (1000 * count) / (performance.now() - startedAt) };
+});
+
+function prepareWrite(database: DatabaseSync): (user: number, records: readonly SampleRecord[]) => void {
+  const setUser = database.prepare('INSERT OR REPLACE INTO users (uid, modified) VALUES (?, ?)');
+  const setCollection = database.prepare(
+    'INSERT OR REPLACE INTO collections (number, uid, name, modified) VALUES (?1, ?1, ?2, ?3)',
+  );
+  const setRecord = database.prepare(
+    `INSERT INTO records (collection, id, modified, sortindex, payload) VALUES (?, ?, ?, ?, ?) ON CONFLICT (collection, id)
+     DO UPDATE SET modified = excluded.modified, sortindex = excluded.sortindex, payload = excluded.payload`,
+  );
+  return (user, records) => {
+    const time = Date.now();
+    database.exec('BEGIN IMMEDIATE');
+    setUser.run(user, time);
+    setCollection.run(user, 'bookmarks', time);
+    for (const { id, sortindex, payload } of records) setRecord.run(user, id, time, sortindex, payload);
+    database.exec('COMMIT');
+  };
+}

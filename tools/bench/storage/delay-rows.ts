@@ -1,0 +1,123 @@
+/** Benchmarks how long the most expensive requests of one user delay another user. */
+
+import { DatabaseSync } from 'node:sqlite';
+import { setTimeout as wait } from 'node:timers/promises';
+import { LIMITS } from '../../../app/services/syncstorage/limits.ts';
+import type { BenchRow } from '../bench-row.ts';
+import { readLoopDelay } from '../read-loop-delay.ts';
+import type { Workbench } from '../workbench.ts';
+import { send, sendOk, type UserCall } from './client.ts';
+import { type StorageService, startStorage } from './environment.ts';
+import { fillCollection } from './fill-records.ts';
+
+const [HEAVY, BYSTANDER] = [1, 2];
+const LONG_RECORDS = 300_000;
+const BYSTANDER_PAUSE_MS = 5;
+const AT_ONCE = 10;
+/** A checkpoint, or the next step of a commit, may follow the response. */
+const AFTERMATH_MS = 1500;
+
+/** The longest that another user waited for a read or a write. */
+export const storageDelay: BenchRow = {
+  name: 'storage.delay',
+  bar: 250,
+  atMost: true,
+  run: async (bench) => {
+    const fill = (file: string) =>
+      fillCollection(file, { uid: HEAVY, name: 'long', records: bench.count(LONG_RECORDS) });
+    const service = await startStorage(bench, { users: 2, recordsEach: 1, fill, reportsDelay: true });
+    const served = service.services.process('syncstorage');
+    const details: string[] = [];
+    let value = 0;
+    for (const [name, load] of Object.entries(loadsOf(bench, service))) {
+      bench.progress(name);
+      await readLoopDelay(served, { withCpu: true });
+      const longest = await longestWaitDuring(service, () => load().then(() => wait(bench.ms(AFTERMATH_MS))));
+      const { longest: blocked, longestCpu } = await readLoopDelay(served);
+      details.push(
+        `${name}: ${longest.toFixed(0)} ms; longest step ${blocked.toFixed(0)} ms, ${longestCpu.toFixed(0)} ms of CPU`,
+      );
+      value = Math.max(value, longest);
+    }
+    return { value, limit: 1, ratio: value, unit: 'ms', details };
+  },
+};
+
+/** In the order in which they run: later ones use the records of earlier ones. */
+function loadsOf(bench: Workbench, service: StorageService): Readonly<Record<string, () => Promise<unknown>>> {
+  const ask = (method: UserCall['method'], path: string, records?: readonly object[]) =>
+    sendOk(service, { uid: HEAVY, method, path, ...(records === undefined ? {} : { body: JSON.stringify(records) }) });
+  const uploads = bench.count(LIMITS.max_total_records / LIMITS.max_post_records);
+  const uploadBatch = async (name: string, recordsEach: number) => {
+    const payload = 'x'.repeat(Math.floor(LIMITS.max_post_bytes / recordsEach) - 30);
+    let batch = 'true';
+    for (let upload = 0; upload < uploads; upload += 1) {
+      const records = Array.from({ length: recordsEach }, (_, index) => ({ id: `${index}-${upload}`, payload }));
+      const { start } = await ask('POST', `/storage/${name}?batch=${batch}`, records);
+      batch = /"batch":"([^"]+)"/.exec(start)?.[1] ?? '';
+    }
+    await ask('POST', `/storage/${name}?batch=${batch}&commit=true`, []);
+  };
+  const largeIds = Array.from({ length: uploads }, (_, upload) => `0-${upload}`);
+  // Made in advance: this process also measures the other user's waits.
+  const manyIds = Buffer.from(
+    JSON.stringify(Array.from({ length: bench.count(170_000) }, (_, index) => ({ id: index.toString(16) }))),
+  );
+  const nested = Buffer.from('['.repeat(bench.count(1_300_000)) + ']'.repeat(bench.count(1_300_000)));
+  const flood = (body: Buffer) =>
+    Promise.all(
+      Array.from({ length: bench.count(AT_ONCE) }, () =>
+        send(service, { uid: HEAVY, method: 'POST', path: '/storage/forms', body }),
+      ),
+    );
+  return {
+    'no load': async () => undefined,
+    'batch of 10,000 records and 250 MiB': () => uploadBatch('many', LIMITS.max_post_records),
+    'batch of 100 records of 2.5 MiB, during a backup': async () => {
+      using snapshot = new DatabaseSync(service.file, { readOnly: true });
+      snapshot.exec('BEGIN; SELECT count(*) FROM sqlite_schema');
+      await uploadBatch('large', 1);
+    },
+    'new sortindex for those 100': () =>
+      ask(
+        'POST',
+        '/storage/large',
+        largeIds.map((id) => ({ id, sortindex: 1 })),
+      ),
+    'reading those 100 by id': () => ask('GET', `/storage/large?full=1&ids=${largeIds}`),
+    'deleting those 100 by id': () => ask('DELETE', `/storage/large?ids=${largeIds}`),
+    'lists and counts of 300,000 records': async () => {
+      for (const query of ['full=1', 'sort=index&older=1', 'offset=299999', 'limit=299999'])
+        await ask('GET', `/storage/long?${query}`);
+      await ask('GET', '/info/collection_counts');
+    },
+    '10 uploads of 170,000 ids': () => flood(manyIds),
+    '10 uploads nested 1,300,000 deep': () => flood(nested),
+    'deleting everything, then the largest batch again': async () => {
+      await ask('DELETE', '/storage');
+      await uploadBatch('many', LIMITS.max_post_records);
+    },
+  };
+}
+
+/** @returns ms */
+async function longestWaitDuring(service: StorageService, load: () => Promise<unknown>): Promise<number> {
+  let [longest, isOver] = [0, false];
+  const askOften = async () => {
+    for (let count = 0; !isOver; count += 1) {
+      const write = { method: 'POST', path: '/storage/tabs', body: `[{"id":"a","payload":"${count}"}]` } as const;
+      const startedAt = performance.now();
+      await sendOk(service, {
+        uid: BYSTANDER,
+        ...(count % 2 === 0 ? write : { method: 'GET', path: '/info/collections' }),
+      });
+      longest = Math.max(longest, performance.now() - startedAt);
+      await wait(BYSTANDER_PAUSE_MS);
+    }
+  };
+  const loading = load().finally(() => {
+    isOver = true;
+  });
+  await Promise.all([askOften(), loading]);
+  return longest;
+}

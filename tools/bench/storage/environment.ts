@@ -1,0 +1,79 @@
+/** Starts a storage service with a seeded database, and signs requests for its users. */
+
+import { mkdtemp } from 'node:fs/promises';
+import { join } from 'node:path';
+import { secretsOf } from '../../../app/domain/assignments/node-secrets.ts';
+import { createTokenSigner } from '../../../app/domain/assignments/service-token.ts';
+import { signingSecretSchema } from '../../../app/domain/assignments/signing-secret.ts';
+import { writeHawkHeader } from '../../../app/platform/hawk/header.ts';
+import { hawkMac } from '../../../app/platform/hawk/mac.ts';
+import { readJsonSecret } from '../../../app/platform/secrets.ts';
+import type { PresignedRequest } from '../generator.ts';
+import { LOOP_DELAY } from '../read-loop-delay.ts';
+import { createDataFolder, type Services, startServices } from '../services.ts';
+import type { Workbench } from '../workbench.ts';
+import { fillRecords } from './fill-records.ts';
+
+/** Longer than any benchmark. */
+const TOKEN_SECONDS = 86_400;
+const SALT = 'a1b2c3';
+const NONCE = 'j4h3g2';
+
+export interface StorageService {
+  readonly url: string;
+  /** Path of the records database. */
+  readonly file: string;
+  readonly services: Services;
+  /** Signs a request. `path` is relative to the user's endpoint. */
+  request(
+    method: 'GET' | 'POST' | 'DELETE',
+    uid: number,
+    path: string,
+    body?: string,
+  ): PresignedRequest & { readonly path: string };
+}
+
+interface StorageOptions {
+  readonly users: number;
+  readonly recordsEach: number;
+  /** Adds further records to the file before the service starts. */
+  readonly fill?: (file: string) => void;
+  /** Whether the service reports its event loop delay, which costs it about 20 MB and a timer every millisecond. @default false */
+  readonly reportsDelay?: boolean;
+}
+
+/** Starts a storage service with seeded users, numbered from 1. */
+export async function startStorage(
+  bench: Workbench,
+  { users, recordsEach, fill, reportsDelay = false }: StorageOptions,
+): Promise<StorageService> {
+  const folder = await mkdtemp(join(bench.folder, 'storage-'));
+  await createDataFolder(folder);
+  const file = join(folder, 'records.sqlite');
+  fillRecords(file, { users, recordsEach });
+  fill?.(file);
+  const services = await startServices(bench, {
+    roles: ['syncstorage'],
+    folder,
+    ...(reportsDelay ? { preload: LOOP_DELAY } : {}),
+  });
+  const url = services.url('syncstorage');
+  const { hostname: host, port } = new URL(url);
+  const { nodeSecrets } = await readJsonSecret(services.secrets.tokenSigning, signingSecretSchema);
+  const [secret = ''] = secretsOf(nodeSecrets, url);
+  const sign = createTokenSigner(secret);
+  const ts = Math.floor(Date.now() / 1000);
+  return {
+    url,
+    file,
+    services,
+    request: (method, uid, path, body) => {
+      const token = sign({ node: url, uid, expires: ts + TOKEN_SECONDS, salt: SALT });
+      const resource = `/1.5/${uid}${path}`;
+      const signed = { ts, nonce: NONCE, method, resource, host, port };
+      const mac = hawkMac(Buffer.from(token.key), signed);
+      const headers = `authorization: ${writeHawkHeader({ id: token.id, ts, nonce: NONCE, mac })}\r\n`;
+      return { path: resource, headers, ...(body === undefined ? {} : { body }) };
+    },
+  };
+}

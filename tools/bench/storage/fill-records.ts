@@ -1,0 +1,63 @@
+/** Bulk-loads Sync records of long-time users, for benchmarks of large databases. */
+
+import { openRecords } from '../../../app/services/syncstorage/store/database.ts';
+import { COLLECTION_NAMES, makeRecords } from './records.ts';
+
+/** Each collection's share of a typical user's records. */
+const SHARES: Readonly<Record<string, number>> = { history: 0.7, bookmarks: 0.2, passwords: 0.05, forms: 0.05 };
+const BATCH_RECORDS = 10_000;
+const USERS_PER_TRANSACTION = 50;
+/** The last commit and checkpoint flush the file; otherwise the service's first checkpoint would wait for that. */
+const FINISH =
+  'COMMIT; PRAGMA synchronous = FULL; INSERT OR REPLACE INTO probe (id, filler) VALUES (1, randomblob(16)); PRAGMA wal_checkpoint(TRUNCATE)';
+
+/** The data is not durable until this function returns. */
+export function fillRecords(
+  file: string,
+  { users, recordsEach }: { readonly users: number; readonly recordsEach: number },
+): void {
+  const database = openRecords(file);
+  database.exec('PRAGMA synchronous = OFF; PRAGMA cache_size = -262144');
+  const addUser = database.prepare('INSERT INTO users (uid, modified) VALUES (?, ?)');
+  const addCollection = database.prepare('INSERT INTO collections (number, uid, name, modified) VALUES (?, ?, ?, ?)');
+  const addRecord = database.prepare(
+    'INSERT INTO records (collection, id, modified, sortindex, payload) VALUES (?, ?, ?, ?, ?)',
+  );
+  const records = makeRecords(0, recordsEach);
+  const time = Math.floor(Date.now() / 10);
+  for (let user = 0; user < users; user += 1) {
+    if (user % USERS_PER_TRANSACTION === 0) database.exec(user === 0 ? 'BEGIN' : 'COMMIT; BEGIN');
+    addUser.run(user + 1, time);
+    for (const [index, name] of COLLECTION_NAMES.entries()) {
+      const number = user * COLLECTION_NAMES.length + index + 1;
+      addCollection.run(number, user + 1, name, time);
+      const own = records.slice(0, Math.max(1, Math.floor(recordsEach * (SHARES[name] ?? 0))));
+      for (const { id, sortindex, payload } of own) addRecord.run(number, id, time, sortindex, payload);
+    }
+  }
+  database.exec(FINISH);
+  database.close();
+}
+
+/**
+ * Adds a collection as if uploaded in batches of 10,000, with one timestamp per batch. Every second record has no
+ * sortindex.
+ */
+export function fillCollection(
+  file: string,
+  { uid, name, records }: { readonly uid: number; readonly name: string; readonly records: number },
+): void {
+  using database = openRecords(file);
+  database.exec('PRAGMA synchronous = OFF; PRAGMA cache_size = -262144; BEGIN');
+  const time = Math.floor(Date.now() / 10);
+  const added = database.prepare('INSERT INTO collections (uid, name, modified) VALUES (?, ?, ?)').run(uid, name, time);
+  const addRecord = database.prepare(
+    'INSERT INTO records (collection, id, modified, sortindex, payload) VALUES (?, ?, ?, ?, ?)',
+  );
+  for (let from = 0; from < records; from += BATCH_RECORDS) {
+    const batch = makeRecords(from, Math.min(BATCH_RECORDS, records - from));
+    for (const [index, { id, sortindex, payload }] of batch.entries())
+      addRecord.run(added.lastInsertRowid, id, time - records + from, index % 2 === 0 ? null : sortindex, payload);
+  }
+  database.exec(FINISH);
+}

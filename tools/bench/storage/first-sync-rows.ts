@@ -1,0 +1,80 @@
+/** Benchmarks of a large first sync: its duration, its memory use, and the delay that it causes for other users. */
+
+import { setTimeout as wait } from 'node:timers/promises';
+import { type BenchRow, median } from '../bench-row.ts';
+import { memoryOfTree } from '../memory.ts';
+import { readLoopDelay } from '../read-loop-delay.ts';
+import { startBareStorage } from '../workers.ts';
+import { startStorage } from './environment.ts';
+import { readAll, uploadAll, uploadsOf } from './first-sync.ts';
+
+const RECORDS = 30_000;
+const UPLOAD_RECORDS = 100;
+const ROUNDS = 3;
+const SYNCS_AT_ONCE = 10;
+const MEMORY_EVERY_MS = 50;
+
+/** Compares the upload time with writing the same records directly to SQLite. */
+export const storageFirstSync: BenchRow = {
+  name: 'storage.first-sync',
+  bar: 4,
+  atMost: true,
+  run: async (bench) => {
+    const service = await startStorage(bench, { users: 1, recordsEach: 1, reportsDelay: true });
+    const bare = startBareStorage(bench);
+    const bodies = uploadsOf(bench.count(RECORDS));
+    const samples: { value: number; limit: number; uploadStop: number; readSeconds: number; readStop: number }[] = [];
+    for (let round = 0; round < bench.rounds(ROUNDS); round += 1) {
+      const uid = 100 + round;
+      const work = { users: bodies.length, records: UPLOAD_RECORDS, file: `${bench.folder}/bare-${round}.sqlite` };
+      const limit = bodies.length / (await bare.run(work)).perSecond;
+      const longestStall = async () => (await readLoopDelay(service.services.process('syncstorage'))).longest;
+      await longestStall();
+      const value = await secondsOf(() => uploadAll(service, uid, bodies));
+      const uploadStop = await longestStall();
+      const readSeconds = await secondsOf(() => readAll(service, uid));
+      samples.push({ value, limit, uploadStop, readSeconds, readStop: await longestStall() });
+      bench.progress(`round ${round + 1}: ${value.toFixed(1)} s`);
+    }
+    const medianOf = (name: keyof (typeof samples)[number]) => median(samples.map((one) => one[name]));
+    return {
+      value: medianOf('value'),
+      limit: medianOf('limit'),
+      ratio: median(samples.map(({ value, limit }) => value / limit)),
+      unit: 's',
+      details: [
+        `longest event loop delay during the upload: ${medianOf('uploadStop').toFixed(0)} ms`,
+        `download in one response: ${medianOf('readSeconds').toFixed(1)} s, longest event loop delay ${medianOf('readStop').toFixed(0)} ms`,
+      ],
+    };
+  },
+};
+
+/** Peak memory during simultaneous first syncs. */
+export const storageMemory: BenchRow = {
+  name: 'storage.memory',
+  bar: 90,
+  atMost: true,
+  run: async (bench) => {
+    const service = await startStorage(bench, { users: 1, recordsEach: 1 });
+    const { pid } = service.services.process('syncstorage');
+    const bodies = uploadsOf(bench.count(RECORDS));
+    const before = await memoryOfTree(pid);
+    let [value, isOver] = [before, false];
+    const watch = async () => {
+      for (; !isOver; await wait(MEMORY_EVERY_MS)) value = Math.max(value, await memoryOfTree(pid));
+    };
+    const syncs = Array.from({ length: SYNCS_AT_ONCE }, (_, index) => uploadAll(service, 100 + index, bodies));
+    const watching = watch();
+    await Promise.all(syncs);
+    isOver = true;
+    await watching;
+    return { value, limit: 1, ratio: value, unit: 'MB', details: [`${before.toFixed(0)} MB before`] };
+  },
+};
+
+async function secondsOf(run: () => Promise<unknown>): Promise<number> {
+  const startedAt = performance.now();
+  await run();
+  return (performance.now() - startedAt) / 1000;
+}

@@ -1,0 +1,47 @@
+/** Baseline worker for the token server: verifies assertions sequentially, with our code or with Mozilla's library. */
+
+import { registerHooks } from 'node:module';
+import { join } from 'node:path';
+import { attestedUser, readBackedAssertion } from '../../../app/domain/browserid/assertion.ts';
+import { createSignatureVerifier } from '../../../app/domain/browserid/signatures.ts';
+import { verifyByLibrary } from '../../../test/support/browserid-library.ts';
+import { handleParentRequests } from '../parent-requests.ts';
+
+export interface Verification {
+  readonly by: 'us' | 'library';
+  readonly assertions: readonly string[];
+  readonly audience: string;
+  /** The issuer's BrowserID support document. */
+  readonly document: Readonly<Record<string, unknown>>;
+  readonly ms: number;
+}
+
+/** The published library lacks its built `libs/` bundles, so they resolve to this replacement. */
+const LIBS = join(import.meta.dirname, '../../../test/support/browserid-crypto-libs.cjs');
+registerHooks({
+  resolve: (specifier, context, next) => next(/\/libs\/(?:all|minimal)$/.test(specifier) ? LIBS : specifier, context),
+});
+
+const { check } = createSignatureVerifier();
+
+handleParentRequests(async (request: Verification) => ({ perSecond: await verifyFor(request) }));
+
+async function verifyFor({ by, assertions, audience, document, ms }: Verification): Promise<number> {
+  const issuerKeys = [JSON.stringify(document['public-key'])];
+  const verifyOne = (assertion: string) => {
+    const backed = readBackedAssertion(assertion);
+    const { userKey } = attestedUser(backed, { audience, now: Date.now() });
+    const { certificate, assertion: own } = backed;
+    if (!check({ certificate: certificate.signed, assertion: own.signed, issuerKeys, userKey }))
+      throw new Error('a valid assertion was rejected');
+  };
+  const startedAt = performance.now();
+  let count = 0;
+  while (performance.now() - startedAt < ms) {
+    const assertion = assertions[count % assertions.length] ?? '';
+    if (by === 'us') verifyOne(assertion);
+    else await verifyByLibrary({ assertion, audience, document });
+    count += 1;
+  }
+  return (1000 * count) / (performance.now() - startedAt);
+}

@@ -1,0 +1,80 @@
+/** Starts token servers on seeded stores and builds their load. The requests only read, so no dbwriter runs. */
+
+import { join } from 'node:path';
+import type { Load } from '../generator.ts';
+import { LOOP_DELAY, readLoopDelay } from '../read-loop-delay.ts';
+import { createDataFolder, type Services, startServices } from '../services.ts';
+import type { Workbench } from '../workbench.ts';
+import type { Verification } from './bare-verification.ts';
+import { AUDIENCE, CLIENT_STATE, fillUsers, NODE, startIssuer } from './users.ts';
+
+const DEFAULT_USERS = 1000;
+/** The number of users who send requests, spread across all users. */
+const ACTIVE_USERS = 500;
+const CONNECTIONS = 16;
+
+interface ServerOptions {
+  /** The number of users in the store. @default 1000 */
+  readonly users?: number;
+  /** Pins the server to this core. @default all cores */
+  readonly core?: number | undefined;
+  /** Needed for `loopDelay`. It costs the server a timer every millisecond. @default false */
+  readonly reportsDelay?: boolean;
+}
+
+export interface TokenServer {
+  readonly url: string;
+  readonly services: Services;
+  readonly sqliteFile: string;
+  /** Builds a load of token requests. */
+  load(options: { readonly ms: number; readonly rate?: number }): Load;
+  /** Returns the p99 event loop delay in ms since the previous call. */
+  loopDelay(): Promise<number>;
+}
+
+interface TokenEnvironment {
+  serve(options?: ServerOptions): Promise<TokenServer>;
+  /** Builds a request for the baseline verifier. */
+  verification(by: Verification['by'], ms: number): Verification;
+}
+
+/** Starts a test issuer and returns a factory for token servers. All stop when the benchmark finishes. */
+export async function openTokenEnvironment(bench: Workbench): Promise<TokenEnvironment> {
+  const issuer = await startIssuer();
+  bench.atEnd(issuer.close);
+  const assertionsOf = (users: number) => issuer.assertions(bench.count(ACTIVE_USERS), bench.count(users));
+  const assertions = assertionsOf(DEFAULT_USERS);
+  const parameters = ['--public-url', `http://${issuer.host}`, '--token-url', AUDIENCE, '--storage-node', NODE];
+  let servers = 0;
+  return {
+    verification: (by, ms) => ({ by, assertions, audience: AUDIENCE, document: issuer.document, ms: bench.ms(ms) }),
+    serve: async ({ users = DEFAULT_USERS, core, reportsDelay = false } = {}) => {
+      servers += 1;
+      const folder = join(bench.folder, `server-${servers}`);
+      await createDataFolder(folder);
+      const { progress } = bench;
+      const file = join(folder, 'accounts.sqlite');
+      await fillUsers({ file, users: bench.count(users), host: issuer.host, progress });
+      const services = await startServices(bench, {
+        roles: ['tokenserver'],
+        folder,
+        parameters,
+        core,
+        ...(reportsDelay ? { preload: LOOP_DELAY } : {}),
+      });
+      const url = services.url('tokenserver');
+      const own = users === DEFAULT_USERS ? assertions : assertionsOf(users);
+      const ready = own.map((one) => ({
+        headers: `authorization: BrowserID ${one}\r\nx-client-state: ${CLIENT_STATE}\r\n`,
+      }));
+      const request = { url, ready, method: 'GET', path: '/1.0/sync/1.5', signers: [] } as const;
+      return {
+        url,
+        services,
+        sqliteFile: file,
+        load: ({ ms, rate }) => ({ ...request, connections: CONNECTIONS, ms: bench.ms(ms), rate }),
+        loopDelay: async () => (await readLoopDelay(services.process('tokenserver'))).p99,
+      };
+    },
+  };
+}

@@ -1,0 +1,151 @@
+/**
+ * Token server benchmarks: requests from users with an assigned node, compared with only verifying their assertions.
+ */
+
+import { availableParallelism } from 'node:os';
+import { type BenchResult, type BenchRow, compareWithBaseline, median } from '../bench-row.ts';
+import { createCpuMeter } from '../cpu-time.ts';
+import type { Workbench } from '../workbench.ts';
+import { expectOk, rateOfAll, startBareVerification, startGenerator } from '../workers.ts';
+import type { Verification } from './bare-verification.ts';
+import { openTokenEnvironment, type TokenServer } from './environment.ts';
+
+const CORES = availableParallelism();
+const MANY = 1_000_000;
+const ROUNDS = 9;
+const SLICE_MS = 700;
+const LOAD_MS = 1000;
+const WARM_UP_MS = 3000;
+const LIBRARY_ROUNDS = 3;
+const LIBRARY_MS = 3000;
+const LAG_ROUNDS = 3;
+const LAG_MS = 5000;
+const LAG_LOAD = 0.9;
+const HEARTBEATS_PER_SECOND = 100;
+
+export const tokenBrowserId: BenchRow = {
+  name: 'token.browserid',
+  bar: 0.5,
+  run: (bench) => againstVerification(bench, {}),
+};
+
+export const tokenOneCore: BenchRow = {
+  name: 'token.one-core',
+  bar: 0.5,
+  run: (bench) => againstVerification(bench, { core: 0 }),
+};
+
+/** Compares whole requests with verification by `browserid-local-verify`, both on all cores. */
+export const tokenVsLibrary: BenchRow = {
+  name: 'token.vs-library',
+  bar: 8,
+  run: (bench) => againstVerification(bench, { by: 'library', rounds: LIBRARY_ROUNDS, bareMs: LIBRARY_MS }),
+};
+
+interface Comparison {
+  /** The verifier to use as the baseline. */
+  readonly by?: Verification['by'];
+  /** Pins the server and the verifier to this core. @default all cores */
+  readonly core?: number;
+  readonly rounds?: number;
+  readonly bareMs?: number;
+}
+
+const serveFew = async (bench: Workbench) => (await bench.shared(openTokenEnvironment)).serve();
+const startVerifiers = (bench: Workbench) => Array.from({ length: CORES }, () => startBareVerification(bench));
+/** A separate factory for a second generator, because `bench.shared` caches one instance per function. */
+const startProber = (bench: Workbench) => startGenerator(bench);
+
+/** Compares one server's throughput with raw verification on the same cores. */
+async function againstVerification(
+  bench: Workbench,
+  { by = 'us', core, rounds = ROUNDS, bareMs = SLICE_MS }: Comparison,
+): Promise<BenchResult> {
+  const environment = await bench.shared(openTokenEnvironment);
+  const server = await (core === undefined ? bench.shared(serveFew) : environment.serve({ core }));
+  const generator = core === undefined ? bench.shared(startGenerator) : startGenerator(bench, CORES - 1);
+  const verifiers = core === undefined ? bench.shared(startVerifiers) : [startBareVerification(bench, core)];
+  const bare = () => rateOfAll(verifiers, environment.verification(by, bareMs));
+  await generator.run(server.load({ ms: WARM_UP_MS }));
+  await bare();
+  const meter = createCpuMeter(server.services);
+  const load = async () => expectOk(await meter.during(() => generator.run(server.load({ ms: LOAD_MS }))));
+  const result = await compareWithBaseline(bench, { rounds, bare, load });
+  return { ...result, unit: 'tokens/s', processorMs: meter.perRequest() };
+}
+
+/** Compares our verifier with `browserid-local-verify`, in one process each. */
+export const verifyVsLibrary: BenchRow = {
+  name: 'verify.vs-library',
+  bar: 15,
+  run: async (bench) => {
+    const { verification } = await bench.shared(openTokenEnvironment);
+    const verifier = startBareVerification(bench);
+    const by = async (who: Verification['by'], ms: number) => (await verifier.run(verification(who, ms))).perSecond;
+    await by('us', SLICE_MS);
+    await by('library', SLICE_MS);
+    const result = await compareWithBaseline(bench, {
+      rounds: LIBRARY_ROUNDS,
+      bare: () => by('library', LIBRARY_MS),
+      load: () => by('us', LOAD_MS),
+    });
+    return { ...result, unit: 'assertions/s' };
+  },
+};
+
+/** Health check latency while the server runs at 90 % of its capacity. */
+export const tokenLoopLag: BenchRow = {
+  name: 'token.loop-lag',
+  bar: 5,
+  atMost: true,
+  run: async (bench) => {
+    const { idle, loaded, loopDelay, perSecond } = await lagOf(bench);
+    const details = [`p99 event loop delay at ${perSecond.toFixed(0)} tokens/s: ${loopDelay.toFixed(1)} ms`];
+    return { value: loaded, limit: idle, ratio: loaded / idle, unit: 'ms p99', details };
+  },
+};
+
+async function lagOf(bench: Workbench) {
+  const server = await (await bench.shared(openTokenEnvironment)).serve({ reportsDelay: true });
+  const generator = bench.shared(startGenerator);
+  const prober = bench.shared(startProber);
+  const probeHeartbeat = async () => {
+    const request = { url: server.url, method: 'GET', path: '/__lbheartbeat__', signers: [], connections: 2 } as const;
+    return (await prober.run({ ...request, ms: bench.ms(LAG_MS), rate: HEARTBEATS_PER_SECOND })).p99;
+  };
+  await generator.run(server.load({ ms: WARM_UP_MS }));
+  const perSecond = LAG_LOAD * expectOk(await generator.run(server.load({ ms: WARM_UP_MS })));
+  const samples: { idle: number; loaded: number; loopDelay: number }[] = [];
+  for (let round = 0; round < bench.rounds(LAG_ROUNDS); round += 1) {
+    const idle = await probeHeartbeat();
+    await server.loopDelay();
+    const load = server.load({ ms: LAG_MS, rate: perSecond });
+    const [report, loaded] = await Promise.all([generator.run(load), probeHeartbeat()]);
+    expectOk(report);
+    samples.push({ idle, loaded, loopDelay: await server.loopDelay() });
+    bench.progress(`${loaded.toFixed(1)} ms, idle ${idle.toFixed(1)} ms`);
+  }
+  await server.services.process('tokenserver').end();
+  const medianOf = (name: 'idle' | 'loaded' | 'loopDelay') => median(samples.map((one) => one[name]));
+  return { perSecond, idle: medianOf('idle'), loaded: medianOf('loaded'), loopDelay: medianOf('loopDelay') };
+}
+
+export const tokenGrowth: BenchRow = {
+  name: 'token.growth',
+  bar: 0.9,
+  run: async (bench) => {
+    const { serve } = await bench.shared(openTokenEnvironment);
+    const few = await bench.shared(serveFew);
+    const many = await serve({ users: MANY });
+    const generator = bench.shared(startGenerator);
+    const meter = createCpuMeter(many.services);
+    const runLoad = ({ load }: TokenServer, ms: number) => generator.run(load({ ms }));
+    for (const server of [few, many]) await runLoad(server, WARM_UP_MS);
+    const result = await compareWithBaseline(bench, {
+      rounds: ROUNDS,
+      bare: async () => expectOk(await runLoad(few, LOAD_MS)),
+      load: async () => expectOk(await meter.during(() => runLoad(many, LOAD_MS))),
+    });
+    return { ...result, unit: 'tokens/s', processorMs: meter.perRequest() };
+  },
+};

@@ -1,0 +1,94 @@
+/** Starts a benchmark's worker processes: load generators and baseline workers. */
+
+import { fork } from 'node:child_process';
+import { join } from 'node:path';
+import type { BareRouteOptions } from './bare-route.ts';
+import type { BareWork, BareWorkReport } from './bare-work.ts';
+import type { BareCassandraWork } from './cassandra/bare-ring.ts';
+import type { CreateLoad } from './cassandra/create-load.ts';
+import type { Load, LoadReport } from './generator.ts';
+import type { LayeredServer } from './layers/server.ts';
+import type { BareLines } from './logs/bare-lines.ts';
+import type { LogLoad, LogLoadReport } from './logs/log-load.ts';
+import { bindToCore, COMPILE_CACHE, manageProcess } from './processes.ts';
+import type { BareStorageWork } from './storage/bare-sqlite.ts';
+import type { Verification } from './token/bare-verification.ts';
+import type { Workbench } from './workbench.ts';
+
+interface Worker<Request, Report> {
+  readonly pid: number;
+  run(request: Request): Promise<Report>;
+}
+
+interface Rate {
+  readonly perSecond: number;
+}
+
+interface WorkerOptions {
+  /** Pins the worker to this core. */
+  readonly core?: number | undefined;
+  /** The size of the libuv thread pool. */
+  readonly threads?: number;
+}
+
+function startWorker<Request extends object, Report>(
+  bench: Workbench,
+  program: string,
+  { core, threads }: WorkerOptions = {},
+): Worker<Request, Report> {
+  const worker = manageProcess(bench, program, (output) =>
+    fork(join(import.meta.dirname, program), {
+      env: { ...process.env, ...COMPILE_CACHE, ...(threads && { UV_THREADPOOL_SIZE: String(threads) }) },
+      stdio: ['ignore', output, output, 'ipc'],
+      execArgv: ['--disable-warning=ExperimentalWarning'],
+    }),
+  );
+  if (core !== undefined) bindToCore(worker, core);
+  return {
+    pid: worker.pid,
+    // Never settles if the worker exits, but that exit fails the benchmark.
+    run: (request) =>
+      new Promise((resolve) => {
+        worker.child.once('message', (report) => resolve(report as Report));
+        worker.child.send(request);
+      }),
+  };
+}
+
+export const startGenerator = (bench: Workbench, core?: number) =>
+  startWorker<Load, LoadReport>(bench, 'generator.ts', { core });
+export const startBareWork = (bench: Workbench, options?: WorkerOptions) =>
+  startWorker<BareWork, BareWorkReport>(bench, 'bare-work.ts', options);
+/** Send one request to start the server. */
+export const startBareRoute = (bench: Workbench) =>
+  startWorker<BareRouteOptions, { url: string }>(bench, 'bare-route.ts');
+/** Send one request to start the services. */
+export const startBareSigning = (bench: Workbench) => startWorker<object, { url: string }>(bench, 'bare-signing.ts');
+/** Send one request to start the server. */
+export const startLayeredServer = (bench: Workbench) =>
+  startWorker<LayeredServer, { url: string }>(bench, 'layers/server.ts');
+export const startBareVerification = (bench: Workbench, core?: number) =>
+  startWorker<Verification, Rate>(bench, 'token/bare-verification.ts', { core });
+export const startBareStorage = (bench: Workbench) =>
+  startWorker<BareStorageWork, Rate>(bench, 'storage/bare-sqlite.ts');
+export const startBareLines = (bench: Workbench, core: number) =>
+  startWorker<BareLines, Rate>(bench, 'logs/bare-lines.ts', { core });
+export const startLogLoad = (bench: Workbench, core: number) =>
+  startWorker<LogLoad, LogLoadReport>(bench, 'logs/log-load.ts', { core });
+export const startBareCassandra = (bench: Workbench) =>
+  startWorker<BareCassandraWork, Rate>(bench, 'cassandra/bare-ring.ts');
+export const startCreateLoad = (bench: Workbench) =>
+  startWorker<CreateLoad, Rate & { readonly answered: number }>(bench, 'cassandra/create-load.ts');
+
+/** Runs the request on all workers concurrently and sums their rates. */
+export async function rateOfAll<Request>(workers: readonly Worker<Request, Rate>[], request: Request): Promise<number> {
+  const reports = await Promise.all(workers.map((worker) => worker.run(request)));
+  return reports.reduce((sum, { perSecond }) => sum + perSecond, 0);
+}
+
+/** Returns a load's throughput. @throws unless every response was 200, because fast errors would inflate the rate. */
+export function expectOk({ perSecond, statuses }: LoadReport): number {
+  const others = Object.keys(statuses).filter((status) => status !== '200');
+  if (others.length > 0) throw new Error(`not all responses were 200: ${JSON.stringify(statuses)}`);
+  return perSecond;
+}

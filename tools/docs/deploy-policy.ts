@@ -1,0 +1,236 @@
+/**
+ * Generates the CloudFormation execution policy from the templates' resources. Operators pass it to `cdk bootstrap`.
+ */
+
+import { type AssembledStack, asArray, asObject, resourcesOf } from '../../cli/assembly.ts';
+import { allowed, type PolicyStatement, policy } from '../../lib/machine/policy.ts';
+
+/** The actions that create, change and delete the resources of one service. */
+interface Service {
+  readonly actions: readonly string[];
+  /** The service is global, so the `aws:RequestedRegion` condition must not apply. */
+  readonly isGlobal?: boolean;
+}
+
+/** Keyed by the service in `AWS::Service::Type`. IAM and S3 have separate, resource-scoped statements. */
+const SERVICES: Readonly<Record<string, Service>> = {
+  AutoScaling: { actions: ['autoscaling:*'] },
+  Backup: { actions: ['backup:*', 'backup-storage:Mount*'] },
+  Budgets: { actions: ['budgets:*', 'billing:GetBillingViewData'], isGlobal: true },
+  CertificateManager: { actions: ['acm:*'] },
+  CloudWatch: { actions: ['cloudwatch:*'] },
+  EC2: { actions: ['ec2:*'] },
+  ElasticLoadBalancingV2: { actions: ['elasticloadbalancing:*'] },
+  IAM: { actions: [] },
+  ImageBuilder: { actions: ['imagebuilder:*'] },
+  KMS: { actions: ['kms:*'] },
+  Logs: { actions: ['logs:*'] },
+  OpenSearchService: { actions: ['es:*'] },
+  Route53: { actions: ['route53:*'], isGlobal: true },
+  S3: { actions: [] },
+  SES: { actions: ['ses:*'] },
+  SNS: { actions: ['sns:*'] },
+  SQS: { actions: ['sqs:*'] },
+  SSM: { actions: ['ssm:*'] },
+  Scheduler: { actions: ['scheduler:*'] },
+  SecretsManager: { actions: ['secretsmanager:*'] },
+  WAFv2: { actions: ['wafv2:*'] },
+};
+
+/** `Fn::GetStackOutput` reads a stack in another region with the deploying stack's permissions. */
+const READS_OTHER_STACKS = 'cloudformation:DescribeStacks';
+
+/**
+ * Denied data-plane actions, which a deploy never needs. This also stops a template from resolving a secret's value.
+ */
+const DATA_PLANE_ACTIONS = [
+  'ec2:CreateKeyPair',
+  'ec2:GetConsole*',
+  'ec2:GetPasswordData',
+  'ec2:ImportKeyPair',
+  'ec2:SendSerial*',
+  'es:ESHttp*',
+  'kms:GenerateMac',
+  'kms:Sign',
+  'logs:FilterLogEvents',
+  'logs:GetLogEvents',
+  'logs:StartLiveTail',
+  'logs:StartQuery',
+  'secretsmanager:BatchGetSecretValue',
+  'secretsmanager:GetSecretValue',
+  'secretsmanager:PutSecretValue',
+  'ses:Send*',
+  'sns:Publish',
+  'sqs:ReceiveMessage',
+  'sqs:SendMessage',
+  'ssm:ResumeSession',
+  'ssm:SendCommand',
+  'ssm:StartAutomationExecution',
+  'ssm:StartSession',
+];
+
+/** Denied actions that affect the whole account, make long-term purchases or delete retained data. */
+const ACCOUNT_WIDE_ACTIONS = [
+  'acm:ExportCertificate',
+  'backup:DeleteBackupVaultLockConfiguration',
+  'backup:DeleteRecoveryPoint',
+  'backup:StartRestoreJob',
+  'backup:UpdateGlobalSettings',
+  'budgets:*BudgetAction*',
+  'ec2:*BlockPublicAccess',
+  'ec2:*EbsEncryptionByDefault',
+  'ec2:*SerialConsoleAccess',
+  'ec2:ModifyImageAttribute',
+  'ec2:ModifySnapshotAttribute',
+  'ec2:Purchase*',
+  'es:Purchase*',
+  'ses:PutAccount*',
+];
+
+/**
+ * Includes the boundary actions for accounts that require a permissions boundary on every role. The execution role's
+ * own boundary limits which boundaries it can set or remove.
+ */
+const ROLE_ACTIONS = [
+  'iam:CreateRole',
+  'iam:DeleteRole',
+  'iam:DeleteRolePermissionsBoundary',
+  'iam:DeleteRolePolicy',
+  'iam:GetRole',
+  'iam:GetRolePolicy',
+  'iam:ListAttachedRolePolicies',
+  'iam:ListInstanceProfilesForRole',
+  'iam:ListRolePolicies',
+  'iam:ListRoleTags',
+  'iam:PutRolePermissionsBoundary',
+  'iam:PutRolePolicy',
+  'iam:TagRole',
+  'iam:UntagRole',
+  'iam:UpdateAssumeRolePolicy',
+  'iam:UpdateRole',
+  'iam:UpdateRoleDescription',
+];
+const PROFILE_ACTIONS = [
+  'iam:AddRoleToInstanceProfile',
+  'iam:CreateInstanceProfile',
+  'iam:DeleteInstanceProfile',
+  'iam:GetInstanceProfile',
+  'iam:RemoveRoleFromInstanceProfile',
+  'iam:TagInstanceProfile',
+  'iam:UntagInstanceProfile',
+];
+/** CloudFormation needs `ListBucket`, which reveals object keys, to create a bucket. No action here reads an object. */
+const BUCKET_ACTIONS = [
+  's3:CreateBucket',
+  's3:DeleteBucket',
+  's3:DeleteBucketPolicy',
+  's3:GetBucket*',
+  's3:Get*Configuration',
+  's3:ListBucket',
+  's3:ListTagsForResource',
+  's3:PutBucket*',
+  's3:Put*Configuration',
+  's3:TagResource',
+  's3:UntagResource',
+];
+/** Matches all of this project's buckets. */
+const BUCKETS = 'arn:aws:s3:::picl-idp-*';
+const LINKED_ROLES = 'arn:aws:iam::*:role/aws-service-role/*';
+
+/**
+ * From memory, generated role names keep 24 characters of the stack name. A shorter prefix is safe if it includes the
+ * full environment name.
+ */
+const ROLE_PREFIX_LENGTH = 20;
+
+/** IAM's size limit for a managed policy, excluding whitespace. */
+export const DEPLOY_POLICY_CHARACTERS_MAX = 6144;
+
+/**
+ * Builds one policy that is valid in every account of the given stacks.
+ * @throws RangeError if a resource type's service is missing from `SERVICES`.
+ */
+export function deployPolicy(stacks: readonly AssembledStack[]) {
+  const services = servicesOf(stacks);
+  const regions = { StringEquals: { 'aws:RequestedRegion': unique(stacks.map(({ region }) => region)) } };
+  const actionsOf = (isGlobal: boolean) =>
+    services.filter((service) => (service.isGlobal ?? false) === isGlobal).flatMap(({ actions }) => actions);
+  const regional = [...actionsOf(false), ...(readOtherStacks(stacks) ? [READS_OTHER_STACKS] : [])];
+  return policy([
+    { Sid: 'BuildInOurRegions', ...allowed(regional.sort(), ['*'], regions) },
+    { Sid: 'BuildWhereRegionsAreOne', ...allowed(actionsOf(true), ['*']) },
+    { Sid: 'Buckets', ...allowed(BUCKET_ACTIONS, [BUCKETS]) },
+    ...roleStatements(stacks),
+    { Sid: 'UseNothing', Effect: 'Deny', Action: DATA_PLANE_ACTIONS, Resource: '*' },
+    { Sid: 'StayWithinTheStacks', Effect: 'Deny', Action: ACCOUNT_WIDE_ACTIONS, Resource: '*' },
+  ]);
+}
+
+/** Serializes the policy. @throws RangeError if it exceeds IAM's size limit. */
+export function deployPolicyText(stacks: readonly AssembledStack[]): string {
+  const document = deployPolicy(stacks);
+  const { length } = JSON.stringify(document);
+  if (length > DEPLOY_POLICY_CHARACTERS_MAX) {
+    throw new RangeError(
+      `the deploy policy has ${length} characters, IAM allows ${DEPLOY_POLICY_CHARACTERS_MAX}: use fewer environments or regions in one checkout`,
+    );
+  }
+  return `${JSON.stringify(document, undefined, 2)}\n`;
+}
+
+/** Limits IAM actions to roles named after these stacks, and `PassRole` to the services that the templates trust. */
+function roleStatements(stacks: readonly AssembledStack[]): readonly PolicyStatement[] {
+  // Only stacks that have such resources count, because the policy's length is limited.
+  const prefixes = (type: string) => unique(resourcesOf(stacks, type).map(({ stack }) => prefixOf(stack)));
+  const roles = prefixes('AWS::IAM::Role').map((prefix) => `arn:aws:iam::*:role/${prefix}*`);
+  const profiles = prefixes('AWS::IAM::InstanceProfile').map((prefix) => `arn:aws:iam::*:instance-profile/${prefix}*`);
+  const managed = managedPolicies(stacks);
+  const attach = ['iam:AttachRolePolicy', 'iam:DetachRolePolicy'];
+  return [
+    { Sid: 'RolesOfOurStacks', ...allowed([...ROLE_ACTIONS, ...PROFILE_ACTIONS], [...roles, ...profiles]) },
+    {
+      Sid: 'PassThem',
+      ...allowed(['iam:PassRole'], roles, { StringEquals: { 'iam:PassedToService': trustedServices(stacks) } }),
+    },
+    ...(managed.length === 0
+      ? []
+      : [{ Sid: 'PoliciesOfAws', ...allowed(attach, roles, { ArnEquals: { 'iam:PolicyARN': managed } }) }]),
+    { Sid: 'RolesThatAwsMakes', ...allowed(['iam:CreateServiceLinkedRole'], [LINKED_ROLES]) },
+  ];
+}
+
+function servicesOf(stacks: readonly AssembledStack[]): readonly Service[] {
+  const types = unique(resourcesOf(stacks).map(({ resource }) => resource.Type));
+  const used = new Set(types.map((type) => type.split('::')[1] ?? type));
+  const missing = types.filter((type) => !(String(type.split('::')[1]) in SERVICES));
+  if (missing.length > 0) throw new RangeError(`no actions are known for ${missing.join(', ')}`);
+  return Object.entries(SERVICES).flatMap(([name, service]) => (used.has(name) ? [service] : []));
+}
+
+/** Returns the name prefix of a stack's roles. CloudFormation truncates the stack name in long generated names. */
+function prefixOf({ name, region, environment }: AssembledStack): string {
+  return `${environment === undefined ? name : `${environment}-${region}`}-`.slice(0, ROLE_PREFIX_LENGTH);
+}
+
+function trustedServices(stacks: readonly AssembledStack[]): readonly string[] {
+  return unique(
+    resourcesOf(stacks, 'AWS::IAM::Role').flatMap(({ resource }) =>
+      asArray(asObject(resource.Properties?.['AssumeRolePolicyDocument'])['Statement']).map((statement) =>
+        String(asObject(asObject(statement)['Principal'])['Service']),
+      ),
+    ),
+  );
+}
+
+function managedPolicies(stacks: readonly AssembledStack[]): readonly string[] {
+  const roles = resourcesOf(stacks, 'AWS::IAM::Role');
+  return unique(roles.flatMap(({ resource }) => asArray(resource.Properties?.['ManagedPolicyArns']).map(String)));
+}
+
+function readOtherStacks(stacks: readonly AssembledStack[]): boolean {
+  return stacks.some(({ template }) => JSON.stringify(template).includes('"Fn::GetStackOutput"'));
+}
+
+function unique(values: readonly string[]): readonly string[] {
+  return [...new Set(values)].sort();
+}

@@ -1,0 +1,44 @@
+/** Generates the docs that are derived from the templates, keyed by file path. */
+
+import { type AssembledStack, resourcesOf, stacksOf } from '../../cli/assembly.ts';
+import { readCassandraNodes } from '../../cli/topology/cassandra.ts';
+import { readTopology, type Topology } from '../../cli/topology/model.ts';
+import { deployPolicyText } from './deploy-policy.ts';
+import { topologyDiagram } from './diagram-svg.ts';
+import { flowMatrixPage } from './flow-matrix-page.ts';
+import { permissionsPage } from './permissions-page.ts';
+
+/**
+ * The diagram shows the first two-region environment, and is omitted if there is none.
+ * @param stacks all environment and release stacks.
+ */
+export async function generateDocuments(stacks: readonly AssembledStack[]): Promise<Readonly<Record<string, string>>> {
+  const environments = Object.fromEntries(
+    environmentNames(stacks).map((name) => [name, readTopology(stacksOf(stacks, name))]),
+  );
+  const releases = readTopology(stacks.filter(({ environment }) => environment === undefined));
+  const pictured = Object.values(environments).find(hasCassandra);
+  return {
+    'docs/deploy-policy.json': deployPolicyText(stacks),
+    'docs/flow-matrix.md': flowMatrixPage(environments),
+    'docs/permissions.md': permissionsPage({ ...environments, [releasesLabel(environments)]: releases }),
+    ...(pictured === undefined ? {} : { 'docs/topology.svg': await topologyDiagram(pictured) }),
+  };
+}
+
+/** Sorts environments that retain data first, then by descending size. */
+function environmentNames(stacks: readonly AssembledStack[]): readonly string[] {
+  const names = [...new Set(stacks.flatMap(({ environment }) => environment ?? []))].sort();
+  const keepsData = (name: string) => Number(stacksOf(stacks, name).some((stack) => stack.terminationProtection));
+  const size = (name: string) => resourcesOf(stacksOf(stacks, name)).length;
+  return names.sort((left, right) => keepsData(right) - keepsData(left) || size(right) - size(left));
+}
+
+function hasCassandra(topology: Topology): boolean {
+  return readCassandraNodes(topology).length > 0;
+}
+
+/** An environment may itself be called `releases`. */
+function releasesLabel(environments: Readonly<Record<string, Topology>>): string {
+  return 'releases' in environments ? 'release stacks' : 'releases';
+}

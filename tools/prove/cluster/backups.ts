@@ -1,0 +1,28 @@
+/** Backups of test cluster nodes. Directory copies stand in for EBS snapshots. */
+
+import { randomUUID } from 'node:crypto';
+import { cp } from 'node:fs/promises';
+import { join } from 'node:path';
+import { markSeen, type VolumeConfig } from '../../../app/cassandra/node/configuration/volume.ts';
+import { writeOrigin } from '../../../app/host/boot/origin.ts';
+import type { TestClusterDescription } from './plan.ts';
+
+/** Timestamps are preserved, because Cassandra checks file times against its compaction log. */
+const COPY_OPTIONS = { recursive: true, preserveTimestamps: true };
+
+/** The node must be paused during the copy. */
+export async function takeBackup(volume: VolumeConfig, { backupsFolder }: TestClusterDescription): Promise<void> {
+  // On AWS, the node's sidecar process does this every minute.
+  await markSeen(volume.RING_NODE_DATA_FOLDER, Date.now());
+  await cp(volume.RING_NODE_DATA_FOLDER, join(backupsFolder, volume.RING_NODE_NAME, String(Date.now())), COPY_OPTIONS);
+}
+
+/** Restores a backup, as creating a volume from a snapshot and booting the instance would. */
+export async function copyBack(
+  backup: string,
+  volume: VolumeConfig,
+  { backupsFolder }: TestClusterDescription,
+): Promise<void> {
+  await cp(join(backupsFolder, volume.RING_NODE_NAME, backup), volume.RING_NODE_DATA_FOLDER, COPY_OPTIONS);
+  await writeOrigin(volume.RING_NODE_DATA_FOLDER, { volumeId: randomUUID(), snapshotId: backup });
+}

@@ -1,0 +1,82 @@
+/** Configures test cluster nodes with the production renderer, using a small sizing that starts quickly. */
+
+import { mkdir } from 'node:fs/promises';
+import { join } from 'node:path';
+import {
+  HINT_WINDOW_MS,
+  type RingNodeDescription,
+  SMALL_SIZING,
+} from '../../../app/cassandra/node/configuration/description.ts';
+import { writeConfiguration } from '../../../app/cassandra/node/configuration/files.ts';
+import { isolateIfRestored } from '../../../app/cassandra/node/configuration/isolation.ts';
+import { readJoinMode } from '../../../app/cassandra/node/configuration/joining.ts';
+import { nodeSecretSchema } from '../../../app/cassandra/node/configuration/node-secret.ts';
+import { JAVA_ARGUMENTS_FILE, renderNode } from '../../../app/cassandra/node/configuration/render.ts';
+import { type VolumeConfig, validateVolume } from '../../../app/cassandra/node/configuration/volume.ts';
+import { readJsonSecret } from '../../../app/platform/secrets.ts';
+import { secretFile } from '../../../cli/keys/file-store.ts';
+import { everyRegion, initialToken, seedsOf, type TestClusterDescription, type TestNode } from './plan.ts';
+
+const JMX_PORT = 7199;
+
+export interface ConfigureOptions {
+  readonly description: TestClusterDescription;
+  /** The directory for the node's configuration and data. */
+  readonly folder: string;
+  readonly jarsFolder: string;
+}
+
+/** Returns the node's volume settings, as `cassandra-node` has them on AWS. */
+export function volumeOf(
+  { name, dataCentre, rack }: TestNode,
+  { description, folder }: Pick<ConfigureOptions, 'description' | 'folder'>,
+): VolumeConfig {
+  return {
+    RING_NODE_NAME: name,
+    RING_NODE_CLUSTER: description.clusterName,
+    RING_NODE_DATA_CENTRE: dataCentre,
+    RING_NODE_RACK: rack,
+    RING_NODE_DATA_FOLDER: join(folder, 'data'),
+    RING_NODE_VOLUME: 'folder',
+  };
+}
+
+/**
+ * @returns the path of the node's Java argument file.
+ * @throws StartRefused, as on AWS, if the volume is empty and no join mode is set.
+ */
+export async function configureNode(
+  node: TestNode,
+  { description, folder, jarsFolder }: ConfigureOptions,
+): Promise<string> {
+  const { clusterName, secretsFolder } = description;
+  const seeds = seedsOf(description).map((seed) => seed.address);
+  const { name, address, dataCentre, rack } = node;
+  const configurationFolder = join(folder, 'conf');
+  const volume = volumeOf(node, { description, folder });
+  const joins = await readJoinMode(volume.RING_NODE_DATA_FOLDER);
+  await validateVolume(volume, { now: Date.now(), claimVolume: false, thoughAway: false });
+  const described: RingNodeDescription = {
+    ...{ name, address, cluster: clusterName, dataCentre, rack, seeds },
+    dataFolder: volume.RING_NODE_DATA_FOLDER,
+    configurationFolder,
+    libraryFolder: jarsFolder,
+    ports: {
+      cql: node.cqlPort,
+      storage: node.storagePort,
+      management: Number(new URL(node.managementUrl).port),
+      jmx: JMX_PORT,
+    },
+    // On AWS only the local host uses this port. Tests connect from outside the node's network namespace.
+    managementAddress: '0.0.0.0',
+    tokens: { given: [initialToken(everyRegion(description), name)] },
+    sizing: SMALL_SIZING,
+    hintWindowMs: HINT_WINDOW_MS,
+    ...(joins === undefined ? {} : { joins }),
+  };
+  const secret = await readJsonSecret(`file:${secretFile(secretsFolder, `ring-node/${name}`)}`, nodeSecretSchema);
+  await mkdir(configurationFolder, { recursive: true });
+  const files = renderNode(described, secret, { now: Date.now() });
+  await writeConfiguration(configurationFolder, isolateIfRestored(files, joins));
+  return join(configurationFolder, JAVA_ARGUMENTS_FILE);
+}

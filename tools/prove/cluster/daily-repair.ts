@@ -1,0 +1,41 @@
+/** Runs a node's daily Paxos repair now, using the production scheduler with a fast-forwarded clock. */
+
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as wait } from 'node:timers/promises';
+import { pino } from 'pino';
+import { createManagementClient } from '../../../app/cassandra/node/management/client.ts';
+import { readRecords } from '../../../app/cassandra/node/repair/records.ts';
+import { createRepairScheduler } from '../../../app/cassandra/node/repair/scheduler.ts';
+import type { TestNode } from './plan.ts';
+
+const HOUR_MS = 3_600_000;
+const REPAIR_TIMEOUT_MS = 120_000;
+const POLL_MS = 100;
+
+/** Resolves when the repair is recorded. @throws Error after two minutes. */
+export async function runDailyPaxosRepair({ name, address, managementUrl: url }: TestNode): Promise<void> {
+  const dataFolder = await mkdtemp(join(tmpdir(), 'picl-idp-repair-'));
+  const management = createManagementClient({ url, timeoutMs: REPAIR_TIMEOUT_MS });
+  let now = 0;
+  const tick = createRepairScheduler({
+    management,
+    address,
+    dataFolder,
+    log: pino({ enabled: false }),
+    now: () => now,
+  });
+  const deadline = Date.now() + REPAIR_TIMEOUT_MS;
+  try {
+    while ((await readRecords(dataFolder))?.decisions === undefined) {
+      if (Date.now() > deadline)
+        throw new Error(`${name} did not finish its Paxos repair within ${REPAIR_TIMEOUT_MS} ms`);
+      now += HOUR_MS;
+      await Promise.all([tick(), wait(POLL_MS)]);
+    }
+  } finally {
+    await management.close();
+    await rm(dataFolder, { recursive: true });
+  }
+}

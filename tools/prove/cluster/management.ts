@@ -1,0 +1,170 @@
+/** Inspects and controls test cluster nodes over JMX, as `nodetool` does. */
+
+import { setTimeout as wait } from 'node:timers/promises';
+import * as z from 'zod';
+import {
+  createManagementClient,
+  type JmxRequest,
+  type JmxResults,
+  jmxExec,
+  jmxRead,
+  jmxWrite,
+} from '../../../app/cassandra/node/management/client.ts';
+import type { TestNode } from './plan.ts';
+
+const STORAGE_SERVICE = 'org.apache.cassandra.db:type=StorageService';
+const STORAGE_PROXY = 'org.apache.cassandra.db:type=StorageProxy';
+const HINTS_SERVICE = 'org.apache.cassandra.hints:type=HintsService';
+/** Long enough for a compaction, snapshot or decommission on a loaded host. */
+const TIMEOUT_MS = 300_000;
+/** Short, so that a paused node does not delay polling the others. */
+const STATE_TIMEOUT_MS = 2000;
+const FAILURE_DETECTION_TIMEOUT_MS = 180_000;
+const POLL_MS = 250;
+
+/** Sends JMX requests to one node on a temporary client. @throws ManagementError if the node does not respond. */
+async function callJmx<const Requests extends readonly JmxRequest<unknown>[]>(
+  { managementUrl }: TestNode,
+  requests: Requests,
+  { timeoutMs = TIMEOUT_MS }: { readonly timeoutMs?: number } = {},
+): Promise<JmxResults<Requests>> {
+  const client = createManagementClient({ url: managementUrl, timeoutMs });
+  try {
+    return await client.ask(...requests);
+  } finally {
+    await client.close();
+  }
+}
+
+function calls(operation: string, parameters: readonly unknown[] = []): JmxRequest<unknown> {
+  return jmxExec(STORAGE_SERVICE, { operation, parameters }, z.unknown());
+}
+
+/** Reads a node's mode and its view of the cluster. @throws ManagementError on timeout. */
+export async function stateOf(node: TestNode) {
+  const state = jmxRead(STORAGE_SERVICE, {
+    OperationMode: z.string(),
+    NativeTransportRunning: z.boolean(),
+    LiveNodes: z.array(z.string()),
+    /** Cluster members by address. Peers can see a node as live before they learn that it has joined. */
+    EndpointToHostId: z.record(z.string(), z.string()),
+  });
+  const [answer] = await callJmx(node, [state], { timeoutMs: STATE_TIMEOUT_MS });
+  return answer;
+}
+
+/** Returns the addresses of the peers that a node sees as down. */
+export async function unreachableFor(node: TestNode): Promise<readonly string[]> {
+  const [{ UnreachableNodes }] = await callJmx(node, [
+    jmxRead(STORAGE_SERVICE, { UnreachableNodes: z.array(z.string()) }),
+  ]);
+  return UnreachableNodes;
+}
+
+/** Waits until every node in `by` sees all the given nodes as down. @throws Error on timeout. */
+export async function untilUnreachable(of: readonly TestNode[], { by }: { by: readonly TestNode[] }): Promise<void> {
+  const deadline = Date.now() + FAILURE_DETECTION_TIMEOUT_MS;
+  for (;;) {
+    const views = await Promise.all(by.map(unreachableFor));
+    if (views.every((view) => of.every(({ address }) => view.includes(address)))) return;
+    if (Date.now() > deadline)
+      throw new Error(`the nodes were not marked down within ${FAILURE_DETECTION_TIMEOUT_MS} ms`);
+    await wait(POLL_MS);
+  }
+}
+
+/** Counts the peers for which a node has pending hints. */
+export async function hintsHeldBy(node: TestNode): Promise<number> {
+  const [{ PendingHints }] = await callJmx(node, [jmxRead(HINTS_SERVICE, { PendingHints: z.array(z.unknown()) })]);
+  return PendingHints.length;
+}
+
+/** Disables hinted handoff on a node and deletes its hints. */
+export async function disableHints(node: TestNode): Promise<void> {
+  await callJmx(node, [
+    jmxWrite(STORAGE_PROXY, 'HintedHandoffEnabled', false),
+    jmxExec(HINTS_SERVICE, { operation: 'deleteAllHints()', parameters: [] }, z.unknown()),
+  ]);
+}
+
+export async function enableHints(node: TestNode): Promise<void> {
+  await callJmx(node, [jmxWrite(STORAGE_PROXY, 'HintedHandoffEnabled', true)]);
+}
+
+/** Sets a node's hint window, in ms. Writes for a peer that has been down longer are only counted. */
+export async function setHintWindow(node: TestNode, ms: number): Promise<void> {
+  await callJmx(node, [jmxWrite(STORAGE_PROXY, 'MaxHintWindow', ms)]);
+}
+
+/**
+ * Trips or resets the disk usage guardrail; peers learn of it within 30 seconds. A reset sets high thresholds, because
+ * without thresholds the node would stop measuring and never clear the state.
+ */
+export async function simulateFullDisk(node: TestNode, isFull: boolean): Promise<void> {
+  const guardrails = 'org.apache.cassandra.db:type=Guardrails';
+  const thresholds = {
+    operation: 'setDataDiskUsagePercentageThreshold(int,int)',
+    parameters: isFull ? [1, 2] : [98, 99],
+  };
+  await callJmx(node, [
+    jmxWrite(guardrails, 'DataDiskUsageMaxDiskSize', isFull ? '1MiB' : '10GiB'),
+    jmxExec(guardrails, thresholds, z.unknown()),
+  ]);
+}
+
+/** Disables gossip and CQL on a node, which simulates an outage faster than a restart. */
+export async function takeOffline(node: TestNode): Promise<void> {
+  await callJmx(node, [calls('stopNativeTransport()'), calls('stopGossiping()')]);
+}
+
+/** Undoes `takeOffline`, without waiting until the others see the node. */
+export async function bringOnline(node: TestNode): Promise<void> {
+  await callJmx(node, [calls('startGossiping()'), calls('startNativeTransport()')]);
+}
+
+/** Permanently removes the node from the cluster. Its process keeps running. */
+export async function decommission(node: TestNode): Promise<void> {
+  await callJmx(node, [calls('decommission(boolean)', [true])]);
+}
+
+/** Flushes a keyspace and runs a major compaction, which purges tombstones older than `gc_grace_seconds`. */
+export async function compact(node: TestNode, keyspace: string): Promise<void> {
+  await callJmx(node, [calls('forceKeyspaceFlush(java.lang.String,[Ljava.lang.String;)', [keyspace, []])]);
+  const compaction = 'forceKeyspaceCompaction(boolean,java.lang.String,[Ljava.lang.String;)';
+  await callJmx(node, [calls(compaction, [false, keyspace, []])]);
+}
+
+/** Flushes keyspaces and snapshots them into `snapshots/NAME` under each table's directory. */
+export async function takeSnapshot(node: TestNode, name: string, keyspaces: readonly string[]): Promise<void> {
+  await callJmx(node, [
+    calls('takeSnapshot(java.lang.String,java.util.Map,[Ljava.lang.String;)', [name, {}, keyspaces]),
+  ]);
+}
+
+/** Returns which of the given accounts are in a node's own SSTables. */
+export async function accountsOn(node: TestNode, emails: readonly string[]): Promise<readonly string[]> {
+  await callJmx(node, [calls('forceKeyspaceFlush(java.lang.String,[Ljava.lang.String;)', ['picl_claims', []])]);
+  const table = 'org.apache.cassandra.db:type=Tables,keyspace=picl_claims,table=accounts';
+  const found: string[] = [];
+  for (const email of emails) {
+    const operation = { operation: 'getSSTablesForKey(java.lang.String)', parameters: [email] };
+    const [files] = await callJmx(node, [jmxExec(table, operation, z.array(z.string()))]);
+    if (files.length > 0) found.push(email);
+  }
+  return found;
+}
+
+/**
+ * Configures Cassandra's auto repair, which is initially off in a test cluster. @param every for example `60s`;
+ * undefined disables it.
+ */
+export async function scheduleRepairs(node: TestNode, every: string | undefined): Promise<void> {
+  const call = (operation: string, value: unknown) =>
+    jmxExec('org.apache.cassandra.db:type=AutoRepairService', { operation, parameters: ['full', value] }, z.unknown());
+  await callJmx(node, [call('setRepairMinInterval', every ?? '3d'), call('setAutoRepairEnabled', every !== undefined)]);
+}
+
+/** Toggles Cassandra's automatic Paxos repair, which completes uncommitted LWTs every few minutes. */
+export async function setPaxosAutoRepair(node: TestNode, isOn: boolean): Promise<void> {
+  await callJmx(node, [jmxWrite(STORAGE_SERVICE, 'PaxosAutoRepairsEnabled', isOn)]);
+}

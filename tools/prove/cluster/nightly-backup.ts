@@ -1,0 +1,18 @@
+/** Simulates a nightly AWS Backup run on a test cluster. */
+
+import { ringFileTarget } from '../../../cli/cassandra/cluster/ring-file.ts';
+import { backupSets } from '../../../cli/cassandra/ring/restore/backup-sets.ts';
+import type { TestCluster } from './test-cluster.ts';
+
+/**
+ * Backs up the serving nodes one after another.
+ * @param between runs after the first node's backup.
+ * @returns the backup name for `picl-idp ring restore`.
+ */
+export async function backUp(ring: TestCluster, between?: () => Promise<unknown>): Promise<string> {
+  for (const [index, node] of ring.nodes.entries()) {
+    await ring.backup(node);
+    if (index === 0) await between?.();
+  }
+  return backupSets(await ringFileTarget(ring.file, { contact: undefined }).readBackups()).at(-1)?.name ?? '';
+}

@@ -1,0 +1,35 @@
+/** Changes the schema of a test cluster, using the operator role. */
+
+import { openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
+import { ringLoginSchema } from '../../../app/cassandra/admin/logins.ts';
+import { readJsonSecret } from '../../../app/platform/secrets.ts';
+import { awaitAgreement } from '../../../app/storage/cassandra/schema-agreement.ts';
+import { secretFile } from '../../../cli/keys/file-store.ts';
+import { systemClock } from '../../../cli/this-process.ts';
+import type { TestClusterDescription } from './plan.ts';
+
+/**
+ * Runs DDL statements, waiting for schema agreement after each. @param regions the regions that must agree; by default
+ * the serving ones.
+ */
+export async function changeSchema(
+  description: TestClusterDescription,
+  changes: readonly string[],
+  { regions = description.regions }: Partial<Pick<TestClusterDescription, 'regions'>> = {},
+): Promise<void> {
+  const nodes = regions.flatMap((region) => region.nodes.map(({ address }) => address));
+  const [first] = description.regions.flatMap((region) => region.nodes);
+  if (first === undefined) throw new RangeError('the cluster has no nodes');
+  const session = await openCqlSession(
+    { host: first.address, port: first.cqlPort, certificateName: undefined },
+    await readJsonSecret(`file:${secretFile(description.secretsFolder, 'ring-role/operator')}`, ringLoginSchema),
+  );
+  try {
+    for (const change of changes) {
+      await session.change(change);
+      await awaitAgreement(session, { nodes, ...systemClock });
+    }
+  } finally {
+    await session.close();
+  }
+}

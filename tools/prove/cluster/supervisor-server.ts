@@ -1,0 +1,78 @@
+/** The HTTP API of a test cluster's supervisor, served on a Unix socket. */
+
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { explain } from '../../../app/cli/explain.ts';
+import type { SupervisorStatus } from './run-files.ts';
+import type { SupervisedCluster } from './supervised-cluster.ts';
+
+interface SupervisorDeps {
+  readonly ring: SupervisedCluster;
+  /** Waits for the cluster lock. @returns a function that releases it. */
+  readonly takeTurn: () => Promise<() => void>;
+  readonly status: () => SupervisorStatus;
+}
+
+/**
+ * Serves these routes:
+ * GET /status
+ * GET /turn, which responds once the caller has the cluster lock, and holds it until the caller disconnects
+ * POST /nodes/NODE/ACTION, /nodes/NODE/admit/MODE, /nodes/NODE/restore/BACKUP
+ * POST /links/REGION/REGION/cut, /links/REGION/REGION/heal
+ * POST /witness
+ */
+export async function serveSupervisor(socket: string, deps: SupervisorDeps): Promise<void> {
+  const server = createServer((request, response) => {
+    handle(request, response, deps).catch((error: unknown) => {
+      const message = explain(error);
+      if (!response.headersSent) send(response, error instanceof RangeError ? 400 : 500, { message });
+    });
+  });
+  // A client may wait for the lock, or hold it, for a whole test run.
+  server.requestTimeout = 0;
+  server.listen(socket);
+  await once(server, 'listening');
+}
+
+async function handle(request: IncomingMessage, response: ServerResponse, deps: SupervisorDeps): Promise<void> {
+  const { ring, takeTurn, status } = deps;
+  const { pathname } = new URL(request.url ?? '/', 'http://supervisor');
+  const [kind = '', one = '', other = '', action = ''] = pathname.split('/').slice(1);
+  switch (`${request.method} ${kind}`) {
+    case 'GET status':
+      return send(response, 200, status());
+    case 'GET turn':
+      return holdLock(response, takeTurn);
+    case 'POST nodes':
+      if (other === 'admit') return send(response, 200, { state: await ring.admit(one, action) });
+      await (other === 'restore' ? ring.restore(one, action) : ring.act(one, other));
+      return send(
+        response,
+        200,
+        ring.nodes().find(({ name }) => name === one),
+      );
+    case 'POST links':
+      if (action === 'cut') ring.cut(one, other);
+      else if (action === 'heal') ring.heal(one, other);
+      else throw new RangeError(`action must be cut or heal, got ${action}`);
+      return send(response, 200, { cuts: ring.cuts() });
+    case 'POST witness':
+      await ring.addWitness();
+      return send(response, 200, status());
+    default:
+      return send(response, 404, { message: `no ${request.method} ${pathname}` });
+  }
+}
+
+async function holdLock(response: ServerResponse, takeTurn: SupervisorDeps['takeTurn']): Promise<void> {
+  const release = await takeTurn();
+  if (response.closed) return release();
+  response.once('close', release);
+  response.writeHead(200, { 'content-type': 'application/json' });
+  response.write('{}');
+}
+
+function send(response: ServerResponse, statusCode: number, body: unknown): void {
+  response.writeHead(statusCode, { 'content-type': 'application/json' });
+  response.end(JSON.stringify(body));
+}

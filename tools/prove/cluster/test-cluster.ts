@@ -1,0 +1,151 @@
+/** The handle to a local Cassandra cluster for tests and benchmarks, with connection settings and fault injection. */
+
+import { existsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { CassandraConnection } from '../../../app/box/cassandra/cluster.ts';
+import type { RingRole } from '../../../app/cassandra/admin/logins.ts';
+import type { JoinMode } from '../../../app/cassandra/node/configuration/joining.ts';
+import type { StoreSettings } from '../../../app/storage/settings.ts';
+import { secretFile } from '../../../cli/keys/file-store.ts';
+import type { TestClusterDescription, TestNode, TestRegion } from './plan.ts';
+import { runFiles, type SupervisorStatus } from './run-files.ts';
+import { supervisorClient } from './supervisor-client.ts';
+import { waitForGossip, waitUntilServing } from './wait-for-nodes.ts';
+
+export interface TestCluster {
+  /** For `picl-idp cluster init --ring`. */
+  readonly file: string;
+  readonly description: TestClusterDescription;
+  /** The nodes of the serving regions, in region order. */
+  readonly nodes: readonly TestNode[];
+  readonly witness: TestNode;
+  /** Returns the store settings for a role in a region. */
+  settings(region: string, role: RingRole): Extract<StoreSettings, { STORE: 'cassandra' }>;
+  /** Returns the same settings as options for a box. */
+  access(region: string): CassandraConnection;
+  status(): Promise<SupervisorStatus>;
+  /** Partitions two regions from each other. Both still reach the third, and this process reaches all nodes. */
+  cut(one: string, other: string): Promise<void>;
+  heal(one: string, other: string): Promise<void>;
+  /** Sends SIGKILL to a node. */
+  kill(node: TestNode): Promise<void>;
+  /** Starts an empty node with the given join mode, without waiting for it. */
+  admit(node: TestNode, mode: JoinMode): Promise<void>;
+  /** Kills a node and deletes its files, to simulate a lost volume. */
+  erase(node: TestNode): Promise<void>;
+  /** Takes a backup of a running node. */
+  backup(node: TestNode): Promise<void>;
+  /** Pauses a node with SIGSTOP. Its connections stay open but it does not respond. */
+  freeze(node: TestNode): Promise<void>;
+  thaw(node: TestNode): Promise<void>;
+  /** Reloads a running node's secret and certificates. */
+  correct(node: TestNode): Promise<void>;
+  /** Stops a node gracefully. */
+  stop(node: TestNode): Promise<void>;
+  /** Starts a node, and does not wait for it. */
+  startInBackground(node: TestNode): Promise<void>;
+  /** Starts a node, and waits until it serves. */
+  start(node: TestNode): Promise<void>;
+  /** Waits until the nodes all see each other as up. @param nodes defaults to the nodes of the serving regions. */
+  waitUntilAllUp(nodes?: readonly TestNode[]): Promise<void>;
+  /** Adds a single-node third region that replicates claims and roles, until the cluster is released. */
+  addWitness(): Promise<void>;
+  /** Returns the directory with a node's data, configuration and log. */
+  folderOf(node: TestNode): string;
+  /** Releases the cluster. The supervisor undoes any injected faults before the next user gets it. */
+  close(): Promise<void>;
+  /** Destroys the cluster and waits for the cleanup. Use it only on a cluster that this process started for itself. */
+  end(): Promise<void>;
+}
+
+const POLL_MS = 50;
+const GOSSIP_TIMEOUT_MS = 180_000;
+/** After an hour of load, a starting node has much to replay, and competes with the continuing load. */
+const START_TIMEOUT_MS = 600_000;
+
+/** Waits for exclusive use of a running cluster. */
+export async function acquireTestCluster(runFolder: string): Promise<TestCluster> {
+  const files = runFiles(runFolder);
+  const description: TestClusterDescription = JSON.parse(await readFile(files.ring, 'utf8'));
+  const supervisor = supervisorClient(files.socket);
+  const release = await supervisor.lock();
+  const { regions, secretsFolder } = description;
+  const nodes = regions.flatMap((region) => region.nodes);
+  const [witness] = description.witness.nodes;
+  if (witness === undefined) throw new RangeError(`${files.ring} names no witness`);
+  const act = ({ name }: TestNode, action: string) => supervisor.post(`/nodes/${name}/${action}`);
+  const settings: TestCluster['settings'] = (region, role) =>
+    settingsOf(regionOf(regions, region), secretFile(secretsFolder, `ring-role/${role}`));
+  return {
+    file: files.ring,
+    description,
+    nodes,
+    witness,
+    settings,
+    access: (region) => {
+      const { CASSANDRA_CONTACT_POINTS: addresses, CASSANDRA_PORT: port, ...webhead } = settings(region, 'webhead');
+      return {
+        contactPoints: addresses.join(','),
+        port,
+        dataCentre: region,
+        roleSecrets: {
+          WEBHEAD: webhead.CASSANDRA_ROLE_SECRET,
+          DBWRITER: settings(region, 'dbwriter').CASSANDRA_ROLE_SECRET,
+          TOKENSERVER: settings(region, 'tokenserver').CASSANDRA_ROLE_SECRET,
+        },
+      };
+    },
+    status: async () => {
+      const status = await supervisor.status();
+      if (status === undefined) throw new Error('the test cluster is no longer running');
+      return status;
+    },
+    cut: (one, other) => supervisor.post(`/links/${one}/${other}/cut`),
+    heal: (one, other) => supervisor.post(`/links/${one}/${other}/heal`),
+    kill: (node) => act(node, 'kill'),
+    admit: (node, mode) => act(node, `admit/${mode}`),
+    erase: (node) => act(node, 'erase'),
+    backup: (node) => act(node, 'backup'),
+    freeze: (node) => act(node, 'freeze'),
+    thaw: (node) => act(node, 'thaw'),
+    correct: (node) => act(node, 'correct'),
+    stop: (node) => act(node, 'stop'),
+    startInBackground: (node) => act(node, 'start'),
+    start: async (node) => {
+      await act(node, 'start');
+      const { state } = (await supervisor.status())?.nodes.find(({ name }) => name === node.name) ?? {};
+      if (state === 'stopped') throw new Error(`${node.name} did not start: it has no data and must be admitted first`);
+      await waitUntilServing(node, { msMax: START_TIMEOUT_MS });
+    },
+    waitUntilAllUp: (those = nodes) => waitForGossip(those, { msMax: GOSSIP_TIMEOUT_MS }),
+    addWitness: () => supervisor.post('/witness'),
+    folderOf: ({ name }) => join(dirname(files.ring), name),
+    close: async () => release(),
+    end: async () => {
+      process.kill(Number(await readFile(files.pid, 'utf8')), 'SIGTERM');
+      while (existsSync(runFolder)) await sleep(POLL_MS);
+    },
+  };
+}
+
+function regionOf(regions: readonly TestRegion[], name: string): TestRegion {
+  const region = regions.find((one) => one.name === name);
+  if (region !== undefined) return region;
+  throw new RangeError(`region must be one of ${regions.map((one) => one.name).join(', ')}, got ${name}`);
+}
+
+function settingsOf({ name, nodes }: TestRegion, roleSecret: string) {
+  return {
+    STORE: 'cassandra',
+    CASSANDRA_CONTACT_POINTS: nodes.map(({ address }) => address),
+    CASSANDRA_PORT: nodes[0]?.cqlPort ?? 0,
+    CASSANDRA_DATA_CENTRE: name,
+    CASSANDRA_ROLE_SECRET: `file:${roleSecret}`,
+    CASSANDRA_REQUESTS_MAX: 1024,
+    CASSANDRA_REQUEST_MS_MAX: 2000,
+    CASSANDRA_CONFIRMATIONS_MAX: 256,
+    CASSANDRA_CONFIRMATIONS_PER_ADDRESS_MAX: 64,
+  } as const;
+}

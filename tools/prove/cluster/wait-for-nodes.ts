@@ -1,0 +1,65 @@
+/** Polls test cluster nodes until they reach a given state. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ManagementError } from '../../../app/cassandra/node/management/client.ts';
+import { stateOf } from './management.ts';
+import type { TestNode } from './plan.ts';
+
+const POLL_MS = 250;
+
+/** Reads a node's state, or returns undefined if it does not respond. */
+async function tryReadState(node: TestNode) {
+  try {
+    return await stateOf(node);
+  } catch (error) {
+    if (error instanceof ManagementError) return undefined;
+    throw error;
+  }
+}
+
+interface WaitOptions {
+  readonly msMax: number;
+  /** Called between polls. Throw from it to abort the wait. */
+  readonly stillWorthIt?: () => void;
+}
+
+/** Waits until a node serves clients. @throws Error with the node's mode on timeout. */
+export async function waitUntilServing(node: TestNode, { msMax, stillWorthIt }: WaitOptions): Promise<void> {
+  const deadline = Date.now() + msMax;
+  for (;;) {
+    const state = await tryReadState(node);
+    if (state?.OperationMode === 'NORMAL' && state.NativeTransportRunning) return;
+    stillWorthIt?.();
+    if (Date.now() > deadline) {
+      throw new Error(`${node.name} must serve within ${msMax} ms, got ${state?.OperationMode ?? 'no response'}`);
+    }
+    await sleep(POLL_MS);
+  }
+}
+
+/**
+ * Waits until the nodes all see each other as live members. Membership matters, because a node rejects a schema that
+ * names a data center in which it knows no member.
+ * @throws Error that lists the missing peers of each node.
+ */
+export async function waitForGossip(nodes: readonly TestNode[], { msMax, stillWorthIt }: WaitOptions): Promise<void> {
+  const deadline = Date.now() + msMax;
+  for (;;) {
+    const problems = await Promise.all(nodes.map((node) => unseenBy(node, nodes)));
+    const found = problems.filter((problem) => problem !== undefined);
+    if (found.length === 0) return;
+    stillWorthIt?.();
+    if (Date.now() > deadline) throw new Error(`not all nodes are up after ${msMax} ms: ${found.join('; ')}`);
+    await sleep(POLL_MS);
+  }
+}
+
+async function unseenBy(node: TestNode, nodes: readonly TestNode[]): Promise<string | undefined> {
+  const state = await tryReadState(node);
+  if (state === undefined) return `${node.name} does not respond`;
+  if (!state.NativeTransportRunning) return `${node.name} is not serving CQL`;
+  const { LiveNodes: alive, EndpointToHostId: members } = state;
+  const unseen = nodes.filter(({ address }) => !alive.includes(address) || !Object.hasOwn(members, address));
+  if (unseen.length === 0) return undefined;
+  return `${node.name} does not see ${unseen.map(({ name }) => name).join(', ')}`;
+}

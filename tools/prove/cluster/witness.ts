@@ -1,0 +1,40 @@
+/**
+ * Adds and removes the replicas of a test cluster's witness, which keeps a quorum for claims when a serving region is
+ * lost.
+ */
+
+import { type Replication, replicationOf, systemReplication } from '../../../app/cassandra/admin/cluster-plan.ts';
+import { dataCentresClause } from '../../../app/cassandra/admin/replication.ts';
+import { SYSTEM_KEYSPACES } from '../../../app/cassandra/admin/steps/system-keyspaces.ts';
+import { decommission } from './management.ts';
+import type { TestClusterDescription } from './plan.ts';
+import { changeSchema } from './schema.ts';
+
+/**
+ * Adds replicas on the witness, which must be up. It needs no existing data, because every quorum of four out of seven
+ * overlaps every earlier quorum of four out of six.
+ */
+export function addReplicas(description: TestClusterDescription): Promise<void> {
+  return replicate(description, [...description.regions, description.witness]);
+}
+
+/**
+ * Decommissions the witness and then removes its replicas, because Cassandra requires `system_auth` in every data
+ * center that has a node. The process keeps running.
+ */
+export async function removeReplicas(description: TestClusterDescription): Promise<void> {
+  for (const node of description.witness.nodes) await decommission(node);
+  await replicate(description, description.regions);
+}
+
+function replicate(description: TestClusterDescription, regions: TestClusterDescription['regions']): Promise<void> {
+  const plan = { name: description.clusterName, dataCentres: regions, nodes: regions.flatMap(({ nodes }) => nodes) };
+  const keyspaces: readonly (readonly [string, Replication])[] = [
+    ...SYSTEM_KEYSPACES.map((name) => [name, systemReplication(plan)] as const),
+    ['picl_claims', replicationOf(plan, 'picl_claims')],
+  ];
+  const changes = keyspaces.map(
+    ([name, replication]) => `ALTER KEYSPACE ${name} WITH replication = ${dataCentresClause(replication)}`,
+  );
+  return changeSchema(description, changes, { regions });
+}

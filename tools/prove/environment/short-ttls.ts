@@ -1,0 +1,78 @@
+/** A store whose TTLs are scaled from years down to seconds, for testing what remains after rows expire. */
+
+import { pino } from 'pino';
+import type { CassandraClient, Values } from '../../../app/storage/cassandra/client.ts';
+import { connectCassandra } from '../../../app/storage/cassandra/connect.ts';
+import { REVOCATION_SECONDS } from '../../../app/storage/cassandra/lifetimes.ts';
+import { createCassandraStore } from '../../../app/storage/cassandra/store.ts';
+import type { Store } from '../../../app/storage/open.ts';
+import type { TestCluster } from '../cluster/test-cluster.ts';
+import { withRetries } from '../workload/with-retries.ts';
+import type { Operator } from './operator.ts';
+
+/** The scaled value of the longest TTL, which revocation markers have. All other TTLs scale in proportion. */
+export const LONGEST_MS = 10_000;
+
+export interface ShortTtlStore {
+  readonly store: Store;
+  readonly client: CassandraClient;
+}
+
+/** Opens a region's dbwriter store with scaled TTLs. Closing the store closes the client. */
+export async function openWithShortTtls(
+  ring: TestCluster,
+  {
+    region,
+    sessionIdleMs,
+    longestMs = LONGEST_MS,
+  }: { readonly region: string; readonly sessionIdleMs: number; readonly longestMs?: number },
+): Promise<ShortTtlStore> {
+  const settings = ring.settings(region, 'dbwriter');
+  const { client: own, confirmations } = await withRetries(() =>
+    connectCassandra({ settings, now: Date.now, log: pino({ level: 'silent' }) }),
+  );
+  const client: CassandraClient = {
+    ...own,
+    write: (cql, values) => own.write(cql, shortened(values, longestMs)),
+    decide: (cql, values, scope) => own.decide(cql, shortened(values, longestMs), scope),
+  };
+  const store = createCassandraStore({
+    client,
+    confirmations,
+    region,
+    now: Date.now,
+    sessionIdleMs,
+  });
+  return { store, client };
+}
+
+/** Scales a statement's `seconds` parameter, which is its TTL. 0 means no expiry. */
+function shortened(values: Values, longestMs: number): Values {
+  if (!('seconds' in values) || values.seconds === 0) return values;
+  return { ...values, seconds: Math.ceil((Number(values.seconds) * longestMs) / 1000 / REVOCATION_SECONDS) };
+}
+
+/** Only the tables that the final check reads, because each ALTER is slow while nodes are down. */
+const TABLES = ['picl_claims.accounts', 'picl.account_emails', 'picl.sessions', 'picl.one_time_tokens'];
+
+/** Lowers `gc_grace_seconds`, so that tombstones can be purged within seconds. */
+export async function shortenGrace(operator: Operator, graceSeconds: number) {
+  const before: { readonly table: string; readonly seconds: number }[] = [];
+  for (const table of TABLES) {
+    const [row] = await operator.execute(
+      'SELECT gc_grace_seconds FROM system_schema.tables WHERE keyspace_name = ? AND table_name = ?',
+      table.split('.'),
+    );
+    before.push({ table, seconds: Number(row?.['gc_grace_seconds']) });
+  }
+  const set = async (table: string, seconds: number) => {
+    await operator.execute(`ALTER TABLE ${table} WITH gc_grace_seconds = ${seconds}`);
+  };
+  for (const { table } of before) await set(table, graceSeconds);
+  return {
+    before,
+    restore: async () => {
+      for (const { table, seconds } of before) await set(table, seconds);
+    },
+  };
+}

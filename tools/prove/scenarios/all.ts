@@ -1,0 +1,43 @@
+/**
+ * All fault-injection scenarios, ordered to minimize node restarts. Those that need an intact cluster run first; those
+ * that add the witness or leave state behind run last.
+ */
+
+import type { Scenario } from '../scenario.ts';
+import { assignmentsRace } from './assignments-race.ts';
+import { claimsRace } from './claims-race.ts';
+import { clockSkew } from './clock-skew.ts';
+import { commitLost } from './commit-lost.ts';
+import { cut } from './cut.ts';
+import { grow } from './grow.ts';
+import { regionRebuild } from './region-anew.ts';
+import { regionLost } from './region-lost.ts';
+import { replace } from './replace.ts';
+import { replicationLag } from './replication-lag.ts';
+import { restore } from './restore.ts';
+import { restoreNode } from './restore-node.ts';
+import { roll } from './roll.ts';
+import { signOutNever } from './sign-out-never.ts';
+import { writesAcknowledged } from './writes-acknowledged.ts';
+import { years } from './years.ts';
+import { zombie } from './zombie.ts';
+
+export const SCENARIOS: readonly Scenario[] = [
+  replicationLag,
+  signOutNever,
+  clockSkew,
+  claimsRace,
+  assignmentsRace,
+  writesAcknowledged,
+  commitLost,
+  roll,
+  replace,
+  restoreNode,
+  grow,
+  regionRebuild,
+  restore,
+  years,
+  cut,
+  regionLost,
+  zombie,
+];

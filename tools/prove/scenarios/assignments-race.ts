@@ -1,0 +1,182 @@
+/**
+ * Scenario `assignments.race`: first sign-ins and key changes race from both regions while Cassandra nodes are killed.
+ */
+
+import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { createAssignmentCommands } from '../../../app/services/dbwriter/assignments/assign-user.ts';
+import type { AssignmentWriter } from '../../../app/storage/commands/table.ts';
+import { StoreUnavailable } from '../../../app/storage/errors.ts';
+import type { Store } from '../../../app/storage/open.ts';
+import { hintsDelivered } from '../environment/environment.ts';
+import { expectZero, type Scenario, type ScenarioContext, scaled } from '../scenario.ts';
+import { createRandom } from '../workload/random.ts';
+import { withRetries } from '../workload/with-retries.ts';
+
+const USERS = 20_000;
+const CONCURRENCY = 24;
+const SMALL_SCALE_CONCURRENCY = 2;
+const RACERS_PER_REGION = 2;
+const SERVICE = 'sync-1.5';
+const NODES = 4;
+/** Total capacity relative to demand. It is tight, so that writers also compete for slots. */
+const CAPACITY_FACTOR = 1.3;
+const REQUESTER = { clientAddress: 'proof' };
+
+/** An assignment returned to a user. All responses for one client state must have the same uid. */
+interface AssignmentResponse {
+  readonly email: string;
+  readonly clientState: string;
+  readonly uid: number;
+  readonly node: string;
+}
+
+export const assignmentsRace: Scenario = {
+  name: 'assignments.race',
+  bar: 0,
+  run: async (context) => {
+    const { environment, scale, seed, runName, progress } = context;
+    const users = scaled(USERS, scale, { atLeast: 30 });
+    const stores = await Promise.all(environment.regions.map((region) => environment.store(region)));
+    const capacity = Math.ceil((CAPACITY_FACTOR * 2 * users) / NODES);
+    await addNodes(stores[0], { runName, capacity });
+    const killing = environment.startKilling(createRandom(seed));
+    const acknowledged: AssignmentResponse[] = [];
+    let unanswered = 0;
+    const commands = stores.map((store) => createAssignmentCommands(store));
+    const racers = commands.flatMap((one) => Array.from({ length: RACERS_PER_REGION }, () => one));
+    const race = async (email: string, generation: number, clientState: string) => {
+      const responses = await Promise.all(racers.map((one) => assign(one, { email, generation, clientState })));
+      for (const response of responses) {
+        if (response === undefined) unanswered += 1;
+        else acknowledged.push({ email, clientState, ...response });
+      }
+    };
+    const emails = Array.from({ length: users }, (_, number) => `${runName}-${number}@race.example`);
+    let done = 0;
+    await forEachConcurrent(emails, { atOnce: scale < 1 ? SMALL_SCALE_CONCURRENCY : CONCURRENCY }, async (email) => {
+      await race(email, 1, 'aa');
+      // Every second user then changes keys, and all devices send the new ones at once.
+      if (done % 2 === 0) await race(email, 2, 'bb');
+      done += 1;
+      progress(`${done} of ${users} users`);
+    }).finally(() => killing.stop());
+    await environment.ring.waitUntilAllUp();
+    await hintsDelivered(environment.ring, progress);
+    const known = await readAll(stores, emails, progress);
+    const objections = { ...contradictions(acknowledged), ...finalViolations(acknowledged, known) };
+    const attempts = acknowledged.length + unanswered;
+    const total = Object.values(objections).reduce((sum, count) => sum + count, 0);
+    return {
+      tried: `${attempts} sign-ins of ${users} users from both regions at once, ${killing.kills()} nodes killed`,
+      findings: [
+        {
+          kind: 'safety',
+          what: 'sign-ins that succeeded',
+          found: String(acknowledged.length),
+          holds: acknowledged.length > 0,
+        },
+        {
+          kind: 'performance',
+          what: 'sign-ins that got a response',
+          found: `${acknowledged.length} of ${attempts}`,
+          holds: acknowledged.length > attempts / 2,
+        },
+        ...Object.entries(objections).map(([what, count]) => expectZero(what, count)),
+        expectZero('storage nodes over capacity', overfull(known, capacity)),
+      ],
+      value: total,
+      unit: 'objections',
+      limit: attempts,
+      details: { users, unanswered, objections },
+    };
+  },
+};
+
+async function addNodes(
+  store: Store | undefined,
+  { runName, capacity }: { runName: string; capacity: number },
+): Promise<void> {
+  if (store === undefined) throw new RangeError('the scenario needs a store');
+  for (const { node } of await withRetries(() => store.nodesOf(SERVICE)))
+    await withRetries(() => store.updateNode(SERVICE, { node, closed: true }));
+  const nodes = Array.from({ length: NODES }, (_, number) => `https://${runName}-${number}.example`.toLowerCase());
+  for (const node of nodes) await withRetries(() => store.addNode(SERVICE, { node, capacity }));
+}
+
+/** Returns undefined if no assignment was returned, in which case a real client would retry. */
+async function assign(
+  writer: AssignmentWriter,
+  { email, generation, clientState }: { email: string; generation: number; clientState: string },
+): Promise<Pick<AssignmentResponse, 'uid' | 'node'> | undefined> {
+  try {
+    const assigned = await writer.settleUser({
+      service: SERVICE,
+      email,
+      clientState,
+      newUsers: true,
+      generation: String(generation),
+      keysChangedAt: String(generation),
+    });
+    if (assigned.outcome !== 'settled') return undefined;
+    return { uid: assigned.uid, node: assigned.node };
+  } catch (error) {
+    if (error instanceof StoreUnavailable) return undefined;
+    throw error;
+  }
+}
+
+async function readAll(stores: readonly Store[], emails: readonly string[], progress: ScenarioContext['progress']) {
+  const known = new Map<string, readonly (Omit<AssignmentResponse, 'email'> | undefined)[]>();
+  await forEachConcurrent(emails, { atOnce: CONCURRENCY }, async (email) => {
+    const user = { service: SERVICE, email };
+    known.set(
+      email,
+      await Promise.all(
+        stores.map(async (store) => (await withRetries(() => store.confirmedUser(user, REQUESTER))).user),
+      ),
+    );
+    progress(`${known.size} of ${emails.length} users read at the end`);
+  });
+  return known;
+}
+
+/** Counts responses that contradict each other. */
+function contradictions(responses: readonly AssignmentResponse[]): Readonly<Record<string, number>> {
+  const byState = Map.groupBy(responses, ({ email, clientState }) => `${email} ${clientState}`);
+  const byUid = Map.groupBy(responses, ({ uid }) => uid);
+  const isMany = (all: readonly AssignmentResponse[], of: (one: AssignmentResponse) => unknown) =>
+    new Set(all.map(of)).size > 1;
+  return {
+    'users with two live assignments': [...byState.values()].filter((all) => isMany(all, ({ uid }) => uid)).length,
+    'numbers that two users were given': [...byUid.values()].filter((all) => isMany(all, ({ email }) => email)).length,
+  };
+}
+
+/** Counts responses that contradict the final state. */
+function finalViolations(
+  responses: readonly AssignmentResponse[],
+  known: Awaited<ReturnType<typeof readAll>>,
+): Readonly<Record<string, number>> {
+  const isLost = ([email, all]: [string, readonly AssignmentResponse[]]) => {
+    const [last] = [...all].sort((one, other) => (one.clientState < other.clientState ? 1 : -1));
+    const inRegions = known.get(email) ?? [];
+    // A key change whose response was lost may have superseded the last acknowledged assignment.
+    return inRegions.some(
+      (user) => user === undefined || (user.clientState === last?.clientState && user.uid !== last.uid),
+    );
+  };
+  const differs = [...known.values()].filter((users) => new Set(users.map((user) => user?.uid)).size > 1);
+  return {
+    'assignments that were told and lost': [...Map.groupBy(responses, ({ email }) => email)].filter(isLost).length,
+    'users whom the regions know with different numbers': differs.length,
+  };
+}
+
+/**
+ * Counts nodes over capacity by users, not uids. After a key change, a user stays on the node with a second uid, even
+ * if the node is full.
+ */
+function overfull(known: Awaited<ReturnType<typeof readAll>>, capacity: number): number {
+  const nodes = [...known.values()].flatMap(([user]) => user?.node ?? []);
+  return [...Map.groupBy(nodes, (node) => node).values()].filter((users) => users.length > capacity).length;
+}

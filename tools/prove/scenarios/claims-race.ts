@@ -1,0 +1,99 @@
+/**
+ * Scenario `claims.race`: sign-ups for the same emails race from both regions while nodes are killed. Some also race
+ * with verification.
+ */
+
+import { SESSION_IDLE_MS } from '../environment/environment.ts';
+import type { Operator } from '../environment/operator.ts';
+import { type Scenario, type ScenarioContext, scaled } from '../scenario.ts';
+import { raceForClaims } from '../workload/claims.ts';
+import { withRetries } from '../workload/with-retries.ts';
+import { countsOf, findingsOf, progressFindings, runWhileKilling } from './history-scenario.ts';
+
+const CREATES = 100_000;
+const CONCURRENCY = 32;
+const SMALL_SCALE_CONCURRENCY = 1;
+const MINUTES_MAX = 120;
+/** Rows that one call of the janitor may write. */
+const JANITOR_ROWS = 200;
+const COUNTED_SLICES = 64n;
+
+export const claimsRace: Scenario = {
+  name: 'claims.race',
+  bar: 0,
+  run: async (context) => {
+    const { scale, runName, progress } = context;
+    const wanted = scaled(CREATES, scale, { atLeast: 200 });
+    const deadline = performance.now() + MINUTES_MAX * 60_000;
+    let [emails, creates] = [0, 0];
+    const recorded = await runWhileKilling(
+      context,
+      async (testbed, killed) => {
+        const races = await raceForClaims(testbed, {
+          atOnce: scale < 1 ? SMALL_SCALE_CONCURRENCY : CONCURRENCY,
+          name: runName,
+          goesOn: (attempted) => {
+            progress(`${attempted} of ${wanted} creates`);
+            return (attempted < wanted || !killed()) && performance.now() < deadline;
+          },
+        });
+        ({ emails, creates } = races);
+        return races.operations;
+      },
+      () => runJanitor(context),
+    );
+    const { history, kills, ...converged } = recorded;
+    const { findings, objections, shown } = findingsOf(history, {
+      'emails given to two accounts': ['duplicate-claim'],
+      'accounts with no working password': ['nobody-can-log-in', 'mixed-password'],
+      'accounts missing from the uid index after the janitor ran': ['claim-without-directory'],
+      'verified accounts that were replaced as unverified': ['replaced-and-verified'],
+      'acknowledged writes that were lost': ['lost-write'],
+    });
+    return {
+      tried: `${creates} concurrent creates of ${emails} emails from both regions, ${kills} nodes killed`,
+      findings: [
+        { kind: 'performance', what: 'creates attempted', found: `${creates} of ${wanted}`, holds: creates >= wanted },
+        ...progressFindings(history.operations),
+        ...findings,
+      ],
+      value: objections.length,
+      unit: 'objections',
+      limit: creates,
+      details: { counts: countsOf(history), kills, ...converged, objections: shown },
+    };
+  },
+};
+
+/**
+ * Runs the janitor over all accounts. Two extra calls cover the short pages caused by its random start and wraparound.
+ */
+async function runJanitor({ environment, progress }: ScenarioContext): Promise<void> {
+  const [region] = environment.regions;
+  const store = await environment.store(region);
+  const calls = Math.ceil((await countClaims(environment.operatorIn(region))) / JANITOR_ROWS) + 2;
+  const options = {
+    sessionIdleMs: SESSION_IDLE_MS,
+    deadRowsRetentionMs: 0,
+    eventsRetentionMs: 0,
+    rowsMax: JANITOR_ROWS,
+  };
+  for (let call = 1; call <= calls; call += 1) {
+    progress(`janitor batch ${call} of ${calls}`);
+    await withRetries(() => store.prune({ ...options, now: Date.now() }));
+  }
+}
+
+/** Counts by token range, because one COUNT over tens of thousands of rows times out. */
+async function countClaims(operator: Operator): Promise<number> {
+  const slice = 2n ** 64n / COUNTED_SLICES;
+  let count = 0;
+  for (let from = -(2n ** 63n); from < 2n ** 63n; from += slice) {
+    const [row] = await operator.execute(
+      `SELECT COUNT(*) AS count FROM picl_claims.accounts
+        WHERE token(normalized_email) >= ${from} AND token(normalized_email) <= ${from + slice - 1n}`,
+    );
+    count += Number(row?.['count']);
+  }
+  return count;
+}

@@ -1,0 +1,156 @@
+/**
+ * Scenario `commit.lost`: an LWT whose Paxos commit reached only the local region must still hold in the other region,
+ * and the daily Paxos repair must replicate it.
+ */
+
+import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { runDailyPaxosRepair } from '../cluster/daily-repair.ts';
+import { accountsOn, disableHints, enableHints, setPaxosAutoRepair } from '../cluster/management.ts';
+import type { TestNode } from '../cluster/plan.ts';
+import type { Outcome } from '../history/history.ts';
+import { resultFromFindings, type Scenario, type ScenarioContext, scaled } from '../scenario.ts';
+import { createAccount } from '../workload/operations.ts';
+import { createRandom } from '../workload/random.ts';
+import { createRecorder } from '../workload/recorder.ts';
+import { realClock } from '../workload/testbed.ts';
+import { withRetries } from '../workload/with-retries.ts';
+
+/** Target number of claims with a lost commit. */
+const WANTED = 20;
+const CUTS_MAX = 30;
+/** Enough concurrent sign-ups that a partition catches some between accept and commit. */
+const CONCURRENCY = 48;
+const BEFORE_CUT_MS = 1000;
+/** Longer than the internode message timeout, so that messages which TCP retransmits after the heal are dropped. */
+const CUT_MS = 4000;
+/** Time for TCP to retransmit. */
+const HEALED_MS = 5000;
+const RECLAIM_CONCURRENCY = 4;
+const TRIES_MAX = 20;
+
+interface Claim {
+  readonly email: string;
+  readonly uid: string;
+}
+
+type SignUp = (region: string, email: string) => Promise<Claim & { readonly outcome: Outcome }>;
+
+export const commitLost: Scenario = {
+  name: 'commit.lost',
+  bar: 0,
+  isLong: true,
+  run: async (context) => {
+    const { environment, scale, progress } = context;
+    const { ring, regions } = environment;
+    const signUp = await signUpOf(context);
+    const wanted = scaled(WANTED, scale, { atLeast: 4 });
+    const uncommitted: Claim[] = [];
+    let cuts = 0;
+    try {
+      // Disable hints and automatic Paxos repair. They would deliver the commits first, but neither covers every
+      // outage.
+      for (const node of ring.nodes) await Promise.all([disableHints(node), setPaxosAutoRepair(node, false)]);
+      const ofOneRegion = (claims: readonly Claim[]) =>
+        heldByFewer(claims, { than: 1, of: ring.nodes.filter(({ dataCentre }) => dataCentre === regions[1]) });
+      for (; uncommitted.length < wanted && cuts < CUTS_MAX; cuts += 1) {
+        uncommitted.push(...(await ofOneRegion(await signUpDuringPartition(context, { signUp, cut: cuts }))));
+        progress(`${uncommitted.length} of ${wanted} claims have lost their commit`);
+      }
+      // A second LWT on a row completes the first, so the two checks use separate halves of the claims.
+      const claimedAgain = await ofOneRegion(uncommitted.filter((_, at) => at % 2 === 0));
+      const givenTwice = await countDuplicateClaims(claimedAgain, { signUp, environment });
+      const before = await ofOneRegion(uncommitted.filter((_, at) => at % 2 === 1));
+      for (const node of ring.nodes) await runDailyPaxosRepair(node);
+      const after = await heldByFewer(before, { than: ring.nodes.length / 2 + 1, of: ring.nodes });
+      return {
+        tried: `${cuts} partitions during sign-ups in ${regions[0]}, without hints: ${uncommitted.length} acknowledged accounts were in no SSTable of ${regions[1]}`,
+        ...resultFromFindings([
+          {
+            kind: 'safety',
+            what: `emails claimed again in ${regions[1]}, and first accounts lost as a result`,
+            found: `${claimedAgain.length} and ${givenTwice}`,
+            holds: claimedAgain.length > 0 && givenTwice === 0,
+          },
+          {
+            kind: 'safety',
+            what: 'other accounts on fewer than a quorum of nodes, before and after the daily repair',
+            found: `${before.length} and ${after.length}`,
+            holds: before.length > 0 && after.length === 0,
+          },
+        ]),
+        details: { cuts, left: after },
+      };
+    } finally {
+      await Promise.all(ring.nodes.flatMap((node) => [enableHints(node), setPaxosAutoRepair(node, true)]));
+    }
+  },
+};
+
+async function signUpOf({ environment, seed, runName }: ScenarioContext): Promise<SignUp> {
+  const testbed = await environment.testbed(createRandom(seed));
+  const recorder = createRecorder(testbed.clock, runName);
+  return async (name, email) => {
+    const region = { name, store: await environment.store(name) };
+    const user = { region, recorder, testbed, requester: { clientAddress: email } };
+    const { account, outcome } = await createAccount(user, { email, replacesUid: undefined });
+    return { email, uid: account.uid, outcome };
+  };
+}
+
+/** @returns the claims acknowledged around the start of the partition. */
+async function signUpDuringPartition(
+  { environment: { ring, regions }, runName }: ScenarioContext,
+  { signUp, cut }: { readonly signUp: SignUp; readonly cut: number },
+): Promise<readonly Claim[]> {
+  let isRunning = true;
+  const clients = Promise.all(
+    Array.from({ length: CONCURRENCY }, async (_, client) => {
+      let last: readonly Claim[] = [];
+      for (let number = 0; isRunning; number += 1) {
+        const { outcome, ...claim } = await signUp(regions[0], `${runName}-${cut}-${client}-${number}@example.org`);
+        if (outcome === 'ok') last = [claim];
+      }
+      return last;
+    }),
+  );
+  // Defer client errors until the partition has healed.
+  const ended = clients.catch(() => undefined);
+  await realClock.pause(BEFORE_CUT_MS);
+  await ring.cut(...regions).finally(() => {
+    isRunning = false;
+  });
+  await Promise.all([ended, realClock.pause(CUT_MS)]);
+  await ring.heal(...regions);
+  await realClock.pause(HEALED_MS);
+  await ring.waitUntilAllUp();
+  return (await clients).flat();
+}
+
+/** Inspects SSTables directly, because a CQL read would trigger read repair. */
+async function heldByFewer(
+  claims: readonly Claim[],
+  { than, of }: { readonly than: number; readonly of: readonly TestNode[] },
+): Promise<readonly Claim[]> {
+  const emails = claims.map(({ email }) => email);
+  const held = await Promise.all(of.map((node) => accountsOn(node, emails)));
+  return claims.filter(({ email }) => held.filter((own) => own.includes(email)).length < than);
+}
+
+/** Claims each email again in the second region. @returns how many were not rejected, or now have another account. */
+async function countDuplicateClaims(
+  claims: readonly Claim[],
+  { signUp, environment }: { readonly signUp: SignUp } & Pick<ScenarioContext, 'environment'>,
+): Promise<number> {
+  const [, region] = environment.regions;
+  const store = await environment.store(region);
+  let given = 0;
+  await forEachConcurrent(claims, { atOnce: RECLAIM_CONCURRENCY }, async ({ email, uid }) => {
+    let outcome: Outcome = 'unknown';
+    for (let tries = 0; tries < TRIES_MAX && outcome !== 'ok' && outcome !== 'refused'; tries += 1)
+      ({ outcome } = await signUp(region, email));
+    // An attempt with an unknown outcome may have won and caused the later rejection, so check the uid too.
+    const account = await withRetries(() => store.sealedAccountByEmail(email, { clientAddress: email }));
+    if (outcome !== 'refused' || account?.uid !== uid) given += 1;
+  });
+  return given;
+}

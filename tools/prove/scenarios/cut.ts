@@ -1,0 +1,132 @@
+/**
+ * Scenario `cut`: partitions the regions for minutes under load and then heals them, with and without a witness and a
+ * fence.
+ */
+
+import { untilUnreachable } from '../cluster/management.ts';
+import { type Finding, type Scenario, type ScenarioContext, scaled } from '../scenario.ts';
+import { clientIn, observeRequest } from '../services/client.ts';
+import { type Load, startLoad, summarizeLoad } from '../services/load.ts';
+import { realClock } from '../workload/testbed.ts';
+import { type Cell, cellFindings, prepareCases, tryCases } from './cells.ts';
+import { CONVERGENCE_TIMEOUT_MS, converged } from './convergence.ts';
+import { loadFindings } from './load-findings.ts';
+
+/** Minimum duration of the partition at full scale. */
+const CUT_SECONDS = 180;
+const WARMUP_MS = 5000;
+const RESPONSE_LIMIT_MS = 5000;
+/** Time for the fence to replicate to the fenced region and be read by its services. */
+const FENCE_READ_MS = 5000;
+const WITHOUT_WITNESS = 'cut';
+
+export const cut: Scenario = {
+  name: 'cut',
+  bar: 1,
+  barKind: 'performance',
+  run: async (context) => {
+    const { environment, runName } = context;
+    const { regions, witness } = environment;
+    const [, other] = regions;
+    const load = await startLoad(await environment.services(), { regions, name: runName });
+    await realClock.pause(scaled(WARMUP_MS, context.scale, { atLeast: 1000 }));
+    const before = summarizeLoad(load, { from: 0, to: realClock.now() });
+
+    const alone = await runPartition(context, load, { unfenced: WITHOUT_WITNESS, fenced: 'cut, fenced' });
+    await environment.fence('unfence');
+    await witness.join();
+    const prepared = await prepareCases(context, [{ name: 'itself fenced', region: other }]);
+    const witnessed = await runPartition(context, load, { unfenced: 'cut, witness', fenced: 'cut, witness, fenced' });
+    await realClock.pause(FENCE_READ_MS);
+    const ownFence = await tryCases(context, prepared, 'itself fenced');
+    await environment.fence('unfence');
+    await load.stop();
+    const cells = [...alone.cells, ...witnessed.cells, ...ownFence];
+    return {
+      tried: `regions partitioned under load for ${alone.seconds} s without a witness and ${witnessed.seconds} s with one, each before and after a fence: ${cells.length} matrix cells`,
+      findings: [...cellFindings(cells), ...alone.findings, ...witnessed.findings],
+      value: Math.max(alone.convergedSeconds, witnessed.convergedSeconds),
+      unit: 's to converge after the heal',
+      limit: CONVERGENCE_TIMEOUT_MS / 1000,
+      details: { cells, before, alone: alone.seconds, witnessed: witnessed.seconds },
+    };
+  },
+};
+
+interface PartitionResult {
+  readonly cells: readonly Cell[];
+  readonly findings: readonly Finding[];
+  /** Duration of the partition. */
+  readonly seconds: number;
+  readonly convergedSeconds: number;
+}
+
+/** Partitions the regions and tests both, then fences the second and tests the first, then heals the partition. */
+async function runPartition(
+  context: ScenarioContext,
+  load: Load,
+  { unfenced, fenced }: { readonly unfenced: string; readonly fenced: string },
+): Promise<PartitionResult> {
+  const { environment, scale } = context;
+  const { ring, regions } = environment;
+  const [one, other] = regions;
+  const prepared = await prepareCases(context, [
+    ...regions.map((region) => ({ name: unfenced, region })),
+    { name: fenced, region: one },
+  ]);
+  const from = realClock.now();
+  await ring.cut(one, other);
+  const earlyFindings = await checkEarlyLatency(context, unfenced);
+  if (unfenced === WITHOUT_WITNESS) await waitForDetection(context);
+  const cells = [...(await tryCases(context, prepared, unfenced))];
+  await environment.fence('fence');
+  cells.push(...(await tryCases(context, prepared, fenced)));
+  const healAt = from + 1000 * scaled(CUT_SECONDS, scale, { atLeast: 1 });
+  await realClock.pause(Math.max(0, healAt - realClock.now()));
+  const within = { from, to: realClock.now() };
+  await ring.heal(one, other);
+  const after = await converged(context, { load, cells, prepared, within });
+  await ring.waitUntilAllUp();
+  return {
+    cells,
+    findings: [
+      ...earlyFindings,
+      ...regions.flatMap((region) => loadFindings(load, within, { region, when: unfenced })),
+      ...after.findings,
+    ],
+    seconds: Math.round((within.to - within.from) / 1000),
+    convergedSeconds: after.seconds,
+  };
+}
+
+/**
+ * Until the failure detector notices the partition, cross-region requests must wait for a timeout. Checks that both
+ * regions still respond promptly.
+ */
+async function checkEarlyLatency({ environment, runName }: ScenarioContext, when: string): Promise<readonly Finding[]> {
+  const services = await environment.services();
+  const results = await Promise.all(
+    environment.regions.map((region) =>
+      observeRequest(() =>
+        clientIn(services, region).login({ email: `${runName}-hesitant-${region}@example.org`, password: 'none' }),
+      ),
+    ),
+  );
+  return results.map(({ ending, ms }, index) => ({
+    kind: 'performance',
+    what: `${environment.regions[index]} responds promptly to a cross-region request in the first seconds of "${when}"`,
+    found: `${ending} in ${Math.round(ms)} ms`,
+    holds: ms <= RESPONSE_LIMIT_MS && ending !== 'unreachable',
+  }));
+}
+
+/** Waits until each node sees the other region as down. With a witness that never happens, because it relays gossip. */
+async function waitForDetection({ environment: { ring, regions }, progress }: ScenarioContext): Promise<void> {
+  progress('waiting for Cassandra to detect the partition');
+  const nodesOf = (region: string) => ring.nodes.filter(({ dataCentre }) => dataCentre === region);
+  const [one, other] = regions.map(nodesOf);
+  await Promise.all([
+    untilUnreachable(one ?? [], { by: other ?? [] }),
+    untilUnreachable(other ?? [], { by: one ?? [] }),
+  ]);
+}

@@ -1,0 +1,38 @@
+/** Scenario `restore.node`: restores one node from backup under load. The node must catch up before it serves reads. */
+
+import { stateOf } from '../cluster/management.ts';
+import { backUp } from '../cluster/nightly-backup.ts';
+import { runOperatorCommand } from '../environment/commands.ts';
+import { expectZero, type Scenario } from '../scenario.ts';
+import { createRandom } from '../workload/random.ts';
+import { createUnreadAccounts, underLoad } from './topology-change.ts';
+
+export const restoreNode: Scenario = {
+  name: 'restore.node',
+  bar: 0,
+  isLong: true,
+  run: async (context) => {
+    const { ring } = context.environment;
+    const node = createRandom(context.seed).pick(ring.nodes);
+    const backup = await backUp(ring);
+    const replicasOn = await createUnreadAccounts(context);
+    return underLoad(context, async () => {
+      const command = `ring restore --node ${node.name} --backup ${backup} --yes`;
+      const before = await runOperatorCommand(context, command, { stopAt: `system_auth of ${node.name} is compared` });
+      const views = await Promise.all(ring.nodes.filter((other) => other !== node).map(stateOf));
+      const findings = [
+        expectZero(
+          'peers that saw the node as up during its repair',
+          views.filter(({ LiveNodes }) => LiveNodes.includes(node.address)).length,
+        ),
+        expectZero(
+          'CQL ports open on the node during its repair',
+          Number((await stateOf(node)).NativeTransportRunning),
+        ),
+        await replicasOn(ring.nodes.filter(({ dataCentre }) => dataCentre === node.dataCentre)),
+      ];
+      const seconds = before + (await runOperatorCommand(context, command));
+      return { tried: `${node.name} restored in ${seconds} s with one interruption`, findings };
+    });
+  },
+};

@@ -1,0 +1,183 @@
+/**
+ * Scenario `restore`: restores the whole cluster after an accidental TRUNCATE. Revoked credentials must never become
+ * valid, even briefly.
+ */
+
+import type { AccountsClient } from '../../../app/client/client.ts';
+import { SERVICE_ERRORS } from '../../../app/domain/accounts/service-errors.ts';
+import { backUp } from '../cluster/nightly-backup.ts';
+import { runOperatorCommand } from '../environment/commands.ts';
+import {
+  expectZero,
+  type Finding,
+  resultFromFindings,
+  type Scenario,
+  type ScenarioContext,
+  scaled,
+} from '../scenario.ts';
+import { clientIn, observeRequest, retryRequest } from '../services/client.ts';
+import { makeAccount, makeUnverified, NEXT_PASSWORD, PASSWORD, requestForgotCode } from '../services/fixtures.ts';
+import type { Services } from '../services/services.ts';
+import { realClock } from '../workload/testbed.ts';
+import { createUnreadAccounts } from './topology-change.ts';
+
+const ACCOUNT_SETS = 10;
+/** Stays below the per-client limit on confirmation reads. */
+const ATTACK_INTERVAL_MS = 1000;
+
+type AccountSet = Awaited<ReturnType<typeof createAccountSet>>;
+
+export const restore: Scenario = {
+  name: 'restore',
+  bar: 0,
+  isLong: true,
+  run: async (context) => {
+    const { environment, runName, scale } = context;
+    const { ring, regions } = environment;
+    const beside = [ring.witness];
+    const services = await environment.services();
+    const witnessAdded = await runOperatorCommand(context, 'ring add --yes', { beside });
+    const replicasOn = await createUnreadAccounts(context);
+    const accountSets: AccountSet[] = [];
+    const backup = await backUp(ring, async () => {
+      for (let number = 0; number < scaled(ACCOUNT_SETS, scale, { atLeast: 2 }); number += 1)
+        accountSets.push(
+          await createAccountSet(services, clientIn(services, regions[number % 2] ?? ''), `${runName}-${number}`),
+        );
+    });
+    // Rotate the Cassandra role passwords, so that the backup has outdated ones.
+    await runOperatorCommand(context, 'keys renew --passwords');
+    await runOperatorCommand(context, 'cluster init', { beside });
+    for (const accountSet of accountSets) await changeAfterBackup(accountSet);
+    const highest = Math.max(
+      ...(await Promise.all(accountSets.map(({ changed }) => generationOf(changed.email, context)))),
+    );
+    await environment.operatorIn(regions[0]).execute('TRUNCATE picl_claims.accounts');
+
+    const attacker = startAttacker(accountSets);
+    const { seconds, init } = await restoreWithStops(context, backup).finally(attacker.stop);
+    const findings: Finding[] = [
+      expectZero(
+        `requests with revoked credentials that succeeded during the restore, out of ${attacker.tries.length}`,
+        attacker.tries.filter(Boolean).length,
+      ),
+      { kind: 'safety', what: 'cluster init on the partly restored cluster', found: init, holds: init === 'refused' },
+      await replicasOn(ring.nodes.filter(({ dataCentre }) => dataCentre === regions[0])),
+      await replicasOn(beside),
+    ];
+    const checks = [];
+    for (const household of accountSets)
+      checks.push(...Object.entries(await checkAccounts(household, { services, highest, context })));
+    for (const [what, all] of Map.groupBy(checks, ([what]) => what))
+      findings.push(expectZero(what, all.filter(([, holds]) => !holds).length));
+    const witnessRemoved = await runOperatorCommand(context, `ring remove --node ${ring.witness.name} --yes`, {
+      beside,
+    });
+    await ring.erase(ring.witness);
+    return {
+      tried: `all accounts truncated, then seven nodes restored in ${seconds} s with two interruptions; ${accountSets.length} changes of each kind since the backup`,
+      ...resultFromFindings(findings),
+      details: { seconds, witnessAdded, witnessRemoved },
+    };
+  },
+};
+
+async function restoreWithStops(context: ScenarioContext, backup: string) {
+  const beside = [context.environment.ring.witness];
+  const command = `ring restore --all --backup ${backup} --yes`;
+  let seconds = 0;
+  for (const stopAt of ['start the restored nodes: waiting', 'log in as operator: done'])
+    seconds += await runOperatorCommand(context, command, { beside, stopAt });
+  const init = await runOperatorCommand(context, 'cluster init', { beside }).then(
+    () => 'opened it',
+    ({ message }: Error) => (message.includes('half restored') ? 'refused' : message),
+  );
+  return { seconds: seconds + (await runOperatorCommand(context, command, { beside })), init };
+}
+
+/** Creates one account for each kind of change that follows the backup. */
+async function createAccountSet(services: Services, client: AccountsClient, key: string) {
+  const account = (name: string) => makeAccount(client, `${name}-${key}@example.org`);
+  return {
+    client,
+    steady: await account('steady'),
+    signedOut: await account('signed-out'),
+    changed: await account('changed'),
+    deleted: await account('deleted'),
+    verified: await makeUnverified(services, client, `verified-${key}@example.org`),
+  };
+}
+
+async function changeAfterBackup({ client, signedOut, changed, deleted, verified }: AccountSet): Promise<void> {
+  await retryRequest(() => client.destroySession(signedOut.sessionToken));
+  await retryRequest(() =>
+    client.changePassword({ email: changed.email, oldPassword: PASSWORD, newPassword: NEXT_PASSWORD }),
+  );
+  await retryRequest(() => client.destroyAccount({ email: deleted.email, password: PASSWORD }));
+  await retryRequest(() => client.verifyEmail(verified));
+}
+
+/** Simulates an attacker who keeps retrying revoked credentials. */
+function startAttacker(accountSets: readonly AccountSet[]) {
+  /** Whether each attempt succeeded. */
+  const tries: boolean[] = [];
+  let isRunning = true;
+  const trying = accountSets.slice(0, 2).map(async ({ client, signedOut, changed, deleted }) => {
+    const attempts: readonly (() => Promise<unknown>)[] = [
+      () => client.emailStatus(signedOut.sessionToken),
+      ...[changed, deleted].map(
+        ({ email }) =>
+          () =>
+            client.login({ email, password: PASSWORD }),
+      ),
+    ];
+    while (isRunning)
+      for (const attempt of attempts) {
+        tries.push((await observeRequest(attempt)).ending === 'served');
+        await realClock.pause(ATTACK_INTERVAL_MS);
+      }
+  });
+  const stop = () => {
+    isRunning = false;
+    return Promise.all(trying);
+  };
+  return { tries, stop };
+}
+
+/** @returns a map from each kind of violation to true if it did not occur. */
+async function checkAccounts(
+  { client, steady, signedOut, changed, deleted, verified }: AccountSet,
+  { services, highest, context }: { services: Services; highest: number; context: ScenarioContext },
+): Promise<Record<string, boolean>> {
+  const login = ({ email }: { email: string }, password = PASSWORD) =>
+    observeRequest(() => retryRequest(() => client.login({ email, password })));
+  const isRevoked = async ({ sessionToken }: { sessionToken: string }) =>
+    (await observeRequest(() => retryRequest(() => client.emailStatus(sessionToken)))).errno ===
+    SERVICE_ERRORS.INVALID_TOKEN.errno;
+  const checks = {
+    'unchanged accounts that cannot sign in': (await login(steady)).ending === 'served',
+    'sessions that are still valid':
+      (await isRevoked(steady)) && (await isRevoked(signedOut)) && (await isRevoked(changed)),
+    'deleted accounts that reappeared': (await login(deleted)).errno === SERVICE_ERRORS.UNKNOWN_ACCOUNT.errno,
+    'replaced passwords that do not return "must be reset"':
+      (await login(changed)).errno === SERVICE_ERRORS.ACCOUNT_MUST_BE_RESET.errno,
+    'verifications that were undone': (await login(verified)).value?.verified === true,
+  };
+  const { forgotToken, code } = await requestForgotCode(services, client, changed.email);
+  const accountResetToken = await client.verifyForgotCode(forgotToken, code);
+  await client.resetAccount({ email: changed.email, newPassword: NEXT_PASSWORD, accountResetToken });
+  return {
+    ...checks,
+    'users who could not sign in after a password reset': (await login(changed, NEXT_PASSWORD)).ending === 'served',
+    'generations after a reset that do not exceed all earlier ones':
+      (await generationOf(changed.email, context)) > highest,
+  };
+}
+
+async function generationOf(email: string, { environment }: ScenarioContext): Promise<number> {
+  const cql = 'SELECT generation FROM picl_claims.accounts WHERE normalized_email = ?';
+  const rows = await Promise.all(
+    environment.regions.map((region) => environment.operatorIn(region).execute(cql, [email])),
+  );
+  return Math.max(...rows.flat().map(({ generation }) => Number(generation)));
+}

@@ -1,0 +1,230 @@
+/**
+ * Scenario `sign-out.never`: a client that switches regions right after a sign-up, login or password change must never
+ * be wrongly rejected.
+ */
+
+import type { AccountsClient } from '../../../app/client/client.ts';
+import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { expectZero, type Scenario, type ScenarioContext, scaled } from '../scenario.ts';
+import { clientIn, observeRequest, type RequestResult } from '../services/client.ts';
+import type { Services } from '../services/services.ts';
+import { createRandom } from '../workload/random.ts';
+import { realClock } from '../workload/testbed.ts';
+import { sessionLag } from './lag.ts';
+import { percentilesOf, percentilesText } from './percentiles.ts';
+
+const CLIENTS = 300;
+const CONCURRENCY = 4;
+const PASSWORD = 'the first password';
+const NEXT_PASSWORD = 'the next password';
+/** A revoked token that is still accepted after this time counts as never revoked. */
+const REVOCATION_TIMEOUT_MS = 60_000;
+const POLL_MS = 5;
+/**
+ * A revoked credential may be accepted during the replication lag. The lag is sampled on other writes, so allow twice
+ * its maximum.
+ */
+const LAG_FACTOR = 2;
+/** Allowance for request queuing. */
+const SLACK_MS = 100;
+/**
+ * Tolerated 503s per thousand requests, with a floor of three. Both regions share one host here, so an LWT can time out
+ * while queued.
+ */
+const UNAVAILABLE_PER_THOUSAND_MAX = 2;
+const UNAVAILABLE_MAX = 3;
+/** Interval between lag samples. */
+const LAG_EVERY_MS = 100;
+
+/** Observations from all clients. */
+interface Observations {
+  /** Descriptions of wrong responses. */
+  readonly wrong: string[];
+  /** Number of checks per kind of region switch. */
+  readonly hops: Map<string, number>;
+  /** For each revoked credential, the ms from revocation until it was last accepted; 0 if never. */
+  readonly revoked: number[];
+  unavailable: number;
+}
+
+export const signOutNever: Scenario = {
+  name: 'sign-out.never',
+  bar: 0,
+  // The value includes late revocations; the findings cover its safety part.
+  barKind: 'performance',
+  run: async (context) => {
+    const { environment, scale, runName, progress } = context;
+    const services = await environment.services();
+    const clients = scaled(CLIENTS, scale, { atLeast: 8 });
+    const seen: Observations = { wrong: [], hops: new Map(), revoked: [], unavailable: 0 };
+    const hopOf = (number: number, into: Observations) => {
+      const [from = '', to = ''] = number % 2 === 0 ? environment.regions : environment.regions.toReversed();
+      return hop({ services, from, to, email: `${runName}-${number}@example.org`, seen: into });
+    };
+    // Warm up the JIT compilers with two clients. Only their wrong responses count.
+    for (const number of [clients, clients + 1]) await hopOf(number, { ...seen, hops: new Map(), revoked: [] });
+    const sampling = sampleLag(context);
+    let hopped = 0;
+    await forEachConcurrent(
+      Array(clients).keys(),
+      { atOnce: scaled(CONCURRENCY, scale, { atLeast: 1 }) },
+      async (number) => {
+        await hopOf(number, seen);
+        hopped += 1;
+        progress(`${hopped} of ${clients} clients switched regions`);
+      },
+    );
+    const lag = percentilesOf(await sampling.stop());
+    const revoked = percentilesOf(seen.revoked);
+    const acceptedLimitMs = LAG_FACTOR * lag.max + SLACK_MS;
+    const tooLate = seen.revoked.filter((ms) => ms > acceptedLimitMs).length;
+    const hops = [...seen.hops.values()].reduce((sum, count) => sum + count, 0);
+    const unavailableMax = Math.max(UNAVAILABLE_MAX, Math.floor((hops * UNAVAILABLE_PER_THOUSAND_MAX) / 1000));
+    return {
+      tried: `${clients} clients, each with ${hops / clients} requests to the other region right after sign-up, login, password change or sign-out`,
+      findings: [
+        expectZero('valid tokens and passwords that were rejected', seen.wrong.length),
+        expectZero(
+          'revoked tokens and passwords that were never rejected',
+          seen.revoked.filter((ms) => ms >= REVOCATION_TIMEOUT_MS).length,
+        ),
+        {
+          kind: 'safety',
+          what: 'revocations that were checked',
+          found: String(seen.revoked.length),
+          holds: seen.revoked.length > 0,
+        },
+        {
+          kind: 'performance',
+          what: `requests with a 503 or no response (at most ${unavailableMax})`,
+          found: String(seen.unavailable),
+          holds: seen.unavailable <= unavailableMax,
+        },
+        {
+          kind: 'performance',
+          what: `revoked tokens and passwords accepted after more than ${Math.ceil(acceptedLimitMs)} ms, with a lag of ${percentilesText(lag)}`,
+          found: `${tooLate}; last accepted ${percentilesText(revoked)}`,
+          holds: tooLate === 0,
+        },
+      ],
+      value: seen.wrong.length + tooLate,
+      unit: 'wrong responses',
+      limit: hops,
+      details: {
+        hops: Object.fromEntries(seen.hops),
+        wrong: seen.wrong.slice(0, 50),
+        lag,
+        revoked,
+        unavailable: seen.unavailable,
+      },
+    };
+  },
+};
+
+interface Hop {
+  readonly services: Services;
+  readonly from: string;
+  readonly to: string;
+  readonly email: string;
+  readonly seen: Observations;
+}
+
+async function hop({ services, from, to, email, seen }: Hop): Promise<void> {
+  const here = clientIn(services, from);
+  const there = clientIn(services, to);
+  const judge = (what: string, region: string, { ending, errno }: RequestResult<unknown>) => {
+    if (ending === 'unavailable' || ending === 'unreachable') seen.unavailable += 1;
+    if (ending === 'refused') seen.wrong.push(`${what}: errno ${errno} in ${region} for ${email}`);
+  };
+  const expect = (what: string, result: RequestResult<unknown>) => {
+    seen.hops.set(what, (seen.hops.get(what) ?? 0) + 1);
+    judge(what, to, result);
+  };
+  const begin = async <Value>(what: string, send: () => Promise<Value>): Promise<Value | undefined> => {
+    const result = await observeRequest(send);
+    judge(what, from, result);
+    return result.value;
+  };
+  const account = await begin('sign-up', () =>
+    here.createAccount({ email, password: PASSWORD, preVerified: true, keys: true }),
+  );
+  if (account === undefined) return;
+  const { sessionToken, keyFetchToken = '', unwrapBkey } = account;
+  expect('status after sign-up', await observeRequest(() => there.emailStatus(sessionToken)));
+  expect('keys after sign-up', await observeRequest(() => there.fetchKeys({ keyFetchToken, unwrapBkey })));
+  expect('login after sign-up', await observeRequest(() => there.login({ email, password: PASSWORD })));
+
+  const second = await begin('login', () => here.login({ email, password: PASSWORD }));
+  if (second === undefined) return;
+  expect('status after login', await observeRequest(() => there.emailStatus(second.sessionToken)));
+  const ended = await observeRequest(() => here.destroySession(second.sessionToken));
+  judge('sign-out', from, ended);
+  if (ended.ending === 'served')
+    seen.revoked.push(await lastAcceptedMs(() => there.sessionStatus(second.sessionToken)));
+
+  const next = await begin('password change', () => changePassword(here, { email, sessionToken }));
+  if (next === undefined) return;
+  const [oldToken, oldPassword, status, login] = await Promise.all([
+    lastAcceptedMs(() => there.sessionStatus(sessionToken)),
+    lastAcceptedMs(() => there.login({ email, password: PASSWORD })),
+    observeRequest(() => there.emailStatus(next)),
+    observeRequest(() => there.login({ email, password: NEXT_PASSWORD })),
+  ]);
+  seen.revoked.push(oldToken, oldPassword);
+  expect('status after password change', status);
+  expect('login after password change', login);
+}
+
+/** @returns the session that came with the new password. */
+async function changePassword(
+  client: AccountsClient,
+  { email, sessionToken }: { email: string; sessionToken: string },
+): Promise<string> {
+  const changed = await client.changePassword({
+    email,
+    oldPassword: PASSWORD,
+    newPassword: NEXT_PASSWORD,
+    sessionToken,
+  });
+  if (changed === undefined) throw new Error('the password change did not return the requested session');
+  return changed.sessionToken;
+}
+
+/**
+ * Repeats a request until it is rejected. @returns the ms until the last successful request was sent; 0 if none
+ * succeeded.
+ */
+async function lastAcceptedMs(send: () => Promise<unknown>): Promise<number> {
+  const from = realClock.now();
+  let last = 0;
+  for (;;) {
+    const { ending, askedAt } = await observeRequest(send);
+    if (ending === 'refused') return last;
+    if (ending === 'served') last = Math.max(Number.MIN_VALUE, askedAt - from);
+    if (askedAt - from > REVOCATION_TIMEOUT_MS) return REVOCATION_TIMEOUT_MS;
+    await realClock.pause(POLL_MS);
+  }
+}
+
+/** Samples the replication lag in the background, alternating directions. */
+function sampleLag({ environment, seed }: ScenarioContext): { stop(): Promise<readonly number[]> } {
+  const lags: number[] = [];
+  const random = createRandom(seed);
+  let stopped = false;
+  const sampling = (async () => {
+    for (let round = 0; !stopped; round += 1) {
+      const [from, to] = round % 2 === 0 ? environment.regions : [...environment.regions].reverse();
+      const reader = environment.operatorIn(to ?? '');
+      lags.push(await sessionLag({ store: await environment.store(from ?? ''), reader, random }));
+      await realClock.pause(LAG_EVERY_MS);
+    }
+  })();
+  sampling.catch(() => undefined);
+  return {
+    stop: async () => {
+      stopped = true;
+      await sampling;
+      return lags;
+    },
+  };
+}

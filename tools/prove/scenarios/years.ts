@@ -1,0 +1,300 @@
+/**
+ * Scenario `years`: simulates ten years in half an hour, with expiring rows, missed writes, lost nodes and key
+ * rotation, and then checks the data.
+ */
+
+import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { createJanitor } from '../../../app/storage/cassandra/janitor.ts';
+import {
+  DELETED_ACCOUNT_SECONDS,
+  REVOCATION_SECONDS,
+  SESSION_SECONDS,
+} from '../../../app/storage/cassandra/lifetimes.ts';
+import { catchUnavailable } from '../../../app/storage/cassandra/lwt.ts';
+import type { Store } from '../../../app/storage/open.ts';
+import {
+  bringOnline,
+  compact,
+  disableHints,
+  enableHints,
+  scheduleRepairs,
+  takeOffline,
+} from '../cluster/management.ts';
+import { renewCertificates } from '../cluster/secrets.ts';
+import { runOperatorCommand } from '../environment/commands.ts';
+import { SESSION_IDLE_MS } from '../environment/environment.ts';
+import { openWithShortTtls, shortenGrace } from '../environment/short-ttls.ts';
+import {
+  expectZero,
+  type Finding,
+  resultFromFindings,
+  type Scenario,
+  type ScenarioContext,
+  scaled,
+} from '../scenario.ts';
+import { type CohortUser, makeCohort, runPlannedActions } from '../workload/cohort.ts';
+import { readFinalState } from '../workload/final-state.ts';
+import { isSessionUsable, isTokenUsable, openToken, takeToken } from '../workload/operations.ts';
+import { createRandom } from '../workload/random.ts';
+import { createRecorder, type Recorder } from '../workload/recorder.ts';
+import { realClock, type Testbed } from '../workload/testbed.ts';
+import { createUserResources, readUserResources } from '../workload/user-resources.ts';
+import { withRetries } from '../workload/with-retries.ts';
+import { findingsOf, progressFindings } from './history-scenario.ts';
+
+const YEARS = 10;
+const YEAR_MS = 170_000;
+const DAY_SECONDS = 86_400;
+const OF_EACH_FATE = 10;
+const CONCURRENCY = 8;
+const LAG_MS_MAX = 30_000;
+/** Interval between rounds of user activity and janitor batches. */
+const ROUND_MS = 5000;
+const STEP_ROWS = 100;
+
+/** Converts production seconds to simulated ms. */
+const shortened = (seconds: number) => (seconds * YEAR_MS) / (365 * DAY_SECONDS);
+const GRACE_SECONDS = Math.ceil(shortened(10 * DAY_SECONDS) / 1000);
+
+interface Simulation {
+  readonly testbed: Testbed;
+  readonly recorder: Recorder;
+  readonly cohorts: { readonly madeAt: number; readonly members: readonly CohortUser[] }[];
+  readonly ended: CohortUser[];
+  readonly stores: readonly Store[];
+  /** Each user's uid on the storage node. */
+  readonly numbers: Map<CohortUser, number | undefined>;
+  /** Each user's key fetch token, which is consumed while a node is down. */
+  readonly tokens: Map<CohortUser, string>;
+}
+
+export const years: Scenario = {
+  name: 'years',
+  bar: 0,
+  isLong: true,
+  run: async (context) => {
+    const { environment, seed, runName, scale } = context;
+    const { ring } = environment;
+    const clocks = { sessionIdleMs: SESSION_IDLE_MS, longestMs: shortened(REVOCATION_SECONDS) };
+    const regions = await Promise.all(
+      environment.regions.map(async (name) => ({
+        name,
+        ...(await openWithShortTtls(ring, { region: name, ...clocks })),
+      })),
+    );
+    const testbed = { regions, clock: realClock, random: createRandom(seed) };
+    const simulation: Simulation = {
+      testbed,
+      recorder: createRecorder(realClock, runName),
+      cohorts: [],
+      ended: [],
+      stores: regions.map(({ store }) => store),
+      numbers: new Map(),
+      tokens: new Map(),
+    };
+    const graces = await shortenGrace(environment.operatorIn(environment.regions[0]), GRACE_SECONDS);
+    const stops = regions.map((region) => startBackgroundActivity(region, simulation));
+    const count = scaled(YEARS, scale, { atLeast: 3 });
+    try {
+      const begunAt = Date.now();
+      let returned = 0;
+      for (let year = 1; year <= count; year += 1) {
+        await simulateYear(year, simulation, {
+          ...context,
+          progress: (text) => context.progress(`year ${year}: ${text}`),
+        });
+        await realClock.pause(Math.max(0, begunAt + year * YEAR_MS - Date.now()));
+        returned += await countUsable(simulation.ended, testbed);
+      }
+      for (const { client, store } of regions.slice(0, 1)) await scanOnce(createJanitor(client, store), context);
+      const findings = [
+        expectZero('revoked sessions that were valid at the end of any year', returned),
+        ...(await checkAccountsAndSessions(simulation, context)),
+        ...(await checkResources(simulation)),
+      ];
+      return {
+        tried: `${count} years of ${YEAR_MS / 1000} s, each with one node missing all revocations and another node lost; certificates rotated every 2 years, passwords every 3`,
+        ...resultFromFindings(findings),
+        details: { operations: simulation.recorder.operations.length },
+      };
+    } finally {
+      await Promise.all(stops.map((stop) => stop()));
+      await Promise.allSettled(ring.nodes.map((node) => scheduleRepairs(node, undefined)));
+      await graces.restore();
+      for (const { store } of regions) await store.close();
+    }
+  },
+};
+
+async function simulateYear(
+  year: number,
+  { testbed, recorder, cohorts, ended, stores, numbers, tokens }: Simulation,
+  context: ScenarioContext,
+): Promise<void> {
+  const { ring } = context.environment;
+  const members = await makeCohort(testbed, { name: `${context.runName}-${year}`, ofEachFate: OF_EACH_FATE, recorder });
+  cohorts.push({ madeAt: Date.now(), members });
+  await forEachConcurrent(members, { atOnce: CONCURRENCY }, async (member) => {
+    const own = stores.find((store) => store === member.person.region.store);
+    if (own !== undefined) numbers.set(member, await createUserResources(member, own));
+  });
+  // Create the tokens last, because their one-month TTL is only seconds here.
+  await forEachConcurrent(members, { atOnce: CONCURRENCY }, async (member) => {
+    tokens.set(member, await openToken(member.person, member.account, 'keyFetchToken'));
+  });
+  const offlineNode = testbed.random.pick(ring.nodes);
+  const onlineNodes = ring.nodes.filter((node) => node !== offlineNode);
+  await Promise.all([takeOffline(offlineNode), ...onlineNodes.map(disableHints)]);
+  await forEachConcurrent(members, { atOnce: CONCURRENCY }, async (member) => {
+    await takeToken(member.person, 'keyFetchToken', tokens.get(member) ?? '');
+  });
+  ended.push(...(await runPlannedActions(members)));
+  await realClock.pause(1000 * GRACE_SECONDS);
+  for (const keyspace of ['picl', 'picl_claims']) await Promise.all(onlineNodes.map((node) => compact(node, keyspace)));
+  await Promise.all([bringOnline(offlineNode), ...onlineNodes.map(enableHints)]);
+  await ring.waitUntilAllUp();
+  // The worst case: this leaves only one node in the region that has the revocations.
+  const lost = testbed.random.pick(onlineNodes.filter(({ dataCentre }) => dataCentre === offlineNode.dataCentre));
+  await ring.erase(lost);
+  await runOperatorCommand(context, `ring replace --node ${lost.name} --yes`);
+  // A repair takes longer than three simulated days, so schedule one per node and year.
+  await Promise.all(ring.nodes.map((node) => scheduleRepairs(node, `${YEAR_MS / 1000}s`)));
+  if (year % 2 === 0) {
+    await renewCertificates(ring.description);
+    for (const node of ring.nodes) await ring.correct(node);
+  }
+  if (year % 3 === 0)
+    for (const command of ['keys renew --passwords', 'cluster init']) await runOperatorCommand(context, command);
+}
+
+function janitorOptions() {
+  // Shift the janitor's clock, so that a deleted account can be purged after the scaled retention.
+  const now = Date.now() + 1000 * DELETED_ACCOUNT_SECONDS - shortened(DELETED_ACCOUNT_SECONDS);
+  return { now, rowsMax: STEP_ROWS, sessionIdleMs: SESSION_IDLE_MS, deadRowsRetentionMs: 0, eventsRetentionMs: 0 };
+}
+
+/**
+ * Runs one full janitor scan with all nodes up. In production a scan takes days at most. The background scans here
+ * often find a node down, and take simulated years on a cluster that other scenarios have filled.
+ */
+async function scanOnce(step: ReturnType<typeof createJanitor>, { environment }: ScenarioContext): Promise<void> {
+  const [row] = await environment
+    .operatorIn(environment.regions[0])
+    .execute('SELECT count(*) FROM picl_claims.accounts');
+  // Two extra batches cover the random start and the wraparound.
+  for (let left = Number(row?.['count']) + 2 * STEP_ROWS; left > 0; left -= STEP_ROWS)
+    await withRetries(() => step(janitorOptions()));
+}
+
+/**
+ * Starts a region's background activity: touching active sessions and running the janitor. @returns a function that
+ * stops it.
+ */
+function startBackgroundActivity(
+  { name, store }: { name: string; store: Store },
+  { cohorts }: Simulation,
+): () => Promise<void> {
+  let isRunning = true;
+  const live = async () => {
+    while (isRunning) {
+      for (const { fate, person, session } of cohorts.flatMap(({ members }) => members))
+        if (fate === 'comes often' && person.region.name === name)
+          await catchUnavailable(store.touchSession(session, { lastAccessAt: Date.now(), userAgent: null }));
+      await catchUnavailable(store.prune(janitorOptions()));
+      await realClock.pause(ROUND_MS);
+    }
+  };
+  const living = live();
+  return () => {
+    isRunning = false;
+    return living;
+  };
+}
+
+/** Counts valid sessions, once per region. */
+async function countUsable(members: readonly CohortUser[], testbed: Testbed): Promise<number> {
+  let usable = 0;
+  for (const region of testbed.regions)
+    await forEachConcurrent(members, { atOnce: CONCURRENCY }, async ({ person, session }) => {
+      if (await withRetries(() => isSessionUsable({ ...person, region }, session))) usable += 1;
+    });
+  return usable;
+}
+
+async function checkAccountsAndSessions(
+  { testbed, recorder, cohorts, ended }: Simulation,
+  { environment }: ScenarioContext,
+): Promise<readonly Finding[]> {
+  const operator = environment.operatorIn(environment.regions[0]);
+  const rowsOf = async (cql: string, keys: readonly string[]) => {
+    let rows = 0;
+    for (const key of keys) rows += (await operator.execute(cql, [key])).length;
+    return rows;
+  };
+  const olderThan = (seconds: number) =>
+    cohorts.filter(({ madeAt }) => Date.now() - madeAt > shortened(seconds)).flatMap(({ members }) => members);
+  const regulars = olderThan(0).filter(({ fate }) => fate === 'comes often');
+  const past = olderThan(REVOCATION_SECONDS + SESSION_SECONDS).filter(({ fate }) => fate !== 'comes often');
+  const gone = past.filter((member) => member.fate === 'leaves' && ended.includes(member));
+  // The checker does not model TTLs, so pass only the account operations.
+  const operations = recorder.operations.filter((one) => 'email' in one);
+  const final = await readFinalState(testbed, { operations, atOnce: CONCURRENCY });
+  const guarantees = {
+    'accounts that were lost, reappeared, or have the wrong password': [
+      'lost-write',
+      'duplicate-claim',
+      'mixed-password',
+    ],
+  } as const;
+  const rounds = await operator.execute(
+    'SELECT repair_start_ts, repair_finish_ts FROM system_distributed.auto_repair_history',
+  );
+  const repairs = rounds.filter((row) => Number(row['repair_finish_ts']) > Number(row['repair_start_ts'])).length;
+  return [
+    ...progressFindings(recorder.operations),
+    ...findingsOf({ operations, final, lagMsMax: LAG_MS_MAX }, guarantees).findings,
+    expectZero(
+      `active sessions lost in a region, out of ${regulars.length}`,
+      testbed.regions.length * regulars.length - (await countUsable(regulars, testbed)),
+    ),
+    expectZero(
+      `expired sessions that still have a row, out of ${past.length}`,
+      await rowsOf(
+        'SELECT stored_id FROM picl.sessions WHERE stored_id = ?',
+        past.map(({ session }) => session),
+      ),
+    ),
+    expectZero(
+      `deleted users whose email is still stored, out of ${gone.length}`,
+      await rowsOf(
+        'SELECT uid FROM picl_claims.accounts WHERE normalized_email = ?',
+        gone.map(({ account }) => account.normalizedEmail),
+      ),
+    ),
+    {
+      kind: 'safety',
+      what: 'nodes whose last scheduled repair has finished',
+      found: String(repairs),
+      holds: repairs > 0,
+    },
+  ];
+}
+
+async function checkResources({ stores, numbers, tokens, ended }: Simulation): Promise<readonly Finding[]> {
+  const wrong = { numbers: numbers.size - new Set(numbers.values()).size, devices: 0, tokens: 0 };
+  for (const store of stores)
+    await forEachConcurrent(numbers, { atOnce: CONCURRENCY }, async ([member, given]) => {
+      const { fate, person, account } = member;
+      const { number, devices } = await readUserResources(account, store);
+      if (number !== given) wrong.numbers += 1;
+      if (fate === 'comes often' ? devices !== 1 : fate === 'signs out' && ended.includes(member) && devices > 0)
+        wrong.devices += 1;
+      const reader = { ...person, region: { ...person.region, store } };
+      if (await withRetries(() => isTokenUsable(reader, 'keyFetchToken', tokens.get(member) ?? ''))) wrong.tokens += 1;
+    });
+  return [
+    expectZero(`storage node uids that were lost or duplicated, out of ${numbers.size}`, wrong.numbers),
+    expectZero('active devices that were lost, and signed-out devices that are still listed', wrong.devices),
+    expectZero('used tokens that can be used again', wrong.tokens),
+  ];
+}

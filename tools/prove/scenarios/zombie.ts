@@ -1,0 +1,258 @@
+/**
+ * Scenario `zombie`: nodes return after an outage longer than the hint window, `gc_grace_seconds` and all TTLs. Deleted
+ * data must not be resurrected.
+ */
+
+import { dataCentresClause } from '../../../app/cassandra/admin/replication.ts';
+import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import { purgeDeletedAccount } from '../../../app/storage/cassandra/deleted-accounts.ts';
+import { DELETED_ACCOUNT_SECONDS } from '../../../app/storage/cassandra/lifetimes.ts';
+import { catchUnavailable } from '../../../app/storage/cassandra/lwt.ts';
+import {
+  bringOnline,
+  compact,
+  disableHints,
+  enableHints,
+  takeOffline,
+  untilUnreachable,
+} from '../cluster/management.ts';
+import type { TestNode } from '../cluster/plan.ts';
+import { changeSchema } from '../cluster/schema.ts';
+import type { TestCluster } from '../cluster/test-cluster.ts';
+import { hintsDelivered, type ScenarioEnvironment } from '../environment/environment.ts';
+import type { Operator } from '../environment/operator.ts';
+import { LONGEST_MS, shortenGrace } from '../environment/short-ttls.ts';
+import type { Operation } from '../history/history.ts';
+import { expectZero, type Finding, type Scenario, type ScenarioContext, scaled } from '../scenario.ts';
+import { readFinalState } from '../workload/final-state.ts';
+import {
+  createAccount,
+  deleteAccount,
+  endSession,
+  openSession,
+  openToken,
+  type SimulatedUser,
+  setPassword,
+  takeToken,
+} from '../workload/operations.ts';
+import { createRandom } from '../workload/random.ts';
+import { createRecorder } from '../workload/recorder.ts';
+import { realClock, type Testbed } from '../workload/testbed.ts';
+import { findingsOf, progressFindings } from './history-scenario.ts';
+
+const ACCOUNTS = 500;
+const CONCURRENCY = 8;
+const READ_CONCURRENCY = 16;
+const GRACE_SECONDS = 1;
+const LAG_MS_MAX = 30_000;
+const KEYSPACES = ['picl', 'picl_claims'];
+/**
+ * A control keyspace that uses plain DELETEs. Its rows must reappear, which shows that the tombstones were really
+ * purged.
+ */
+const CONTROL = 'prove_control';
+const CONTROL_ROWS = 50;
+
+export const zombie: Scenario = {
+  name: 'zombie',
+  bar: 0,
+  run: async (context) => {
+    const { environment, seed, runName, scale, progress } = context;
+    const { ring, regions } = environment;
+    const random = createRandom(seed);
+    const operator = environment.operatorIn(regions[0]);
+    const testbed = await environment.testbed(random);
+    const accounts = scaled(ACCOUNTS, scale, { atLeast: 16 });
+    const users = populate(testbed, { accounts, name: runName, shortClocks: environment.shortClocks });
+    const control = await makeControl(ring, operator);
+    progress('creating accounts, sessions and tokens');
+    await users.begin();
+
+    // Every replica must have the rows first; otherwise there would be nothing to resurrect.
+    await hintsDelivered(ring, progress);
+    // Stop one node per region, so that a quorum in either region can include a stale replica.
+    const staleNodes = regions.map((region) =>
+      random.pick(ring.nodes.filter(({ dataCentre }) => dataCentre === region)),
+    );
+    const awake = ring.nodes.filter((node) => !staleNodes.includes(node));
+    await Promise.all(staleNodes.map((node) => ring.stop(node)));
+    const graces = await shortenGrace(operator, GRACE_SECONDS);
+    let purgedEarly = 0;
+    try {
+      await Promise.all(awake.map(disableHints));
+      progress('deleting and revoking while two nodes are down');
+      await users.end();
+      await control.end();
+      purgedEarly = await users.forget();
+      await Promise.all(awake.map(disableHints));
+      await realClock.pause(2000 * GRACE_SECONDS + LONGEST_MS);
+      for (const keyspace of [...KEYSPACES, CONTROL]) {
+        progress(`purging tombstones in ${keyspace}`);
+        await Promise.all(awake.map((node) => compact(node, keyspace)));
+      }
+    } finally {
+      await graces.restore();
+      await Promise.all(awake.map(enableHints));
+    }
+    progress('restarting the stale nodes');
+    await Promise.all(staleNodes.map((node) => ring.start(node)));
+    await ring.waitUntilAllUp();
+
+    const read = await readWithStaleNodes(context, { testbed, awake, operations: users.operations });
+    progress('purging deleted accounts');
+    const purged = await users.forget();
+    const findings = [
+      ...read,
+      ...(await checkFinalState(testbed, { operations: users.operations, when: 'after deleted accounts were purged' })),
+      expectZero('deleted accounts that were purged while a replica had missed the deletion', purgedEarly),
+      expectZero('deleted accounts that were not purged once all replicas were up', users.deleted().length - purged),
+    ];
+    const returned = await control.returned();
+    await control.drop();
+    const broken = findings.reduce((sum, { found }) => sum + Number.parseInt(found, 10), 0);
+    return {
+      tried: `${accounts} accounts with sessions and tokens, deleted or revoked while one node per region was down past hints, tombstone grace and TTLs; read with and without the third node`,
+      findings: [
+        ...progressFindings(users.operations),
+        ...findings,
+        {
+          kind: 'safety',
+          what: 'control rows, deleted only by tombstones, that reappeared',
+          found: `${returned} of ${CONTROL_ROWS}`,
+          holds: returned > 0,
+        },
+      ],
+      value: broken,
+      unit: 'returned',
+      limit: users.operations.length,
+      details: { sleepers: staleNodes.map(({ name }) => name), graces: graces.before },
+    };
+  },
+};
+
+interface PopulateOptions extends Pick<ScenarioEnvironment, 'shortClocks'> {
+  readonly accounts: number;
+  readonly name: string;
+}
+
+/**
+ * Creates accounts in groups of four: one is deleted, one gets a new password, one has its tokens revoked, and one is
+ * unchanged.
+ */
+function populate(testbed: Testbed, { accounts, name, shortClocks }: PopulateOptions) {
+  const recorder = createRecorder(testbed.clock, name);
+  const lives: {
+    person: SimulatedUser;
+    account: Parameters<typeof openSession>[1];
+    sessions: string[];
+    token: string;
+  }[] = [];
+  const kind = 'keyFetchToken';
+  const deleted = () => lives.filter((_life, number) => number % 4 === 0);
+  return {
+    operations: recorder.operations as readonly Operation[],
+    deleted,
+    /** Purges the deleted accounts, as the janitor does after the backup retention. @returns how many were purged. */
+    forget: async () => {
+      const now = Date.now() + 2000 * DELETED_ACCOUNT_SECONDS;
+      let gone = 0;
+      await forEachConcurrent(deleted(), { atOnce: CONCURRENCY }, async ({ person, account: { normalizedEmail } }) => {
+        const { client } = await shortClocks(person.region.name);
+        // Fails while a replica is down.
+        if ((await catchUnavailable(purgeDeletedAccount(client, { normalizedEmail, now }))) === true) gone += 1;
+      });
+      return gone;
+    },
+    begin: () =>
+      forEachConcurrent(Array(accounts).keys(), { atOnce: CONCURRENCY }, async (number) => {
+        const email = `${name}-${number}@example.org`;
+        const person: SimulatedUser = {
+          region: testbed.random.pick(testbed.regions),
+          recorder,
+          testbed,
+          requester: { clientAddress: email },
+        };
+        const { account } = await createAccount(person, { email, replacesUid: undefined });
+        const sessions = [await openSession(person, account), await openSession(person, account)];
+        lives.push({ person, account, sessions, token: await openToken(person, account, kind) });
+      }),
+    end: async () => {
+      await forEachConcurrent(
+        lives.entries(),
+        { atOnce: CONCURRENCY },
+        async ([number, { person, account, sessions, token }]) => {
+          // Delete with scaled TTLs, which expire before the stale nodes return. Only accounts need this: sessions and
+          // tokens expire before their revocation markers.
+          const { store } = await shortClocks(person.region.name);
+          if (number % 4 === 0) await deleteAccount({ ...person, region: { ...person.region, store } }, account);
+          if (number % 4 === 1) await setPassword(person, account);
+          if (number % 4 !== 2) return;
+          for (const storedId of sessions) await endSession(person, storedId);
+          await takeToken(person, kind, token);
+        },
+      );
+    },
+  };
+}
+
+/** Reads everything twice: while every quorum must include a stale node, and with all nodes up. */
+async function readWithStaleNodes(
+  { environment: { ring, regions }, progress }: ScenarioContext,
+  { testbed, awake, operations }: { testbed: Testbed; awake: readonly TestNode[]; operations: readonly Operation[] },
+): Promise<readonly Finding[]> {
+  const third = regions.flatMap((region) => awake.filter(({ dataCentre }) => dataCentre === region).slice(0, 1));
+  const read = (when: string) => {
+    progress(`reading all data ${when}`);
+    return checkFinalState(testbed, { operations, when });
+  };
+  const readAlone = async () => {
+    await Promise.all(third.map(takeOffline));
+    await untilUnreachable(third, { by: ring.nodes.filter((node) => !third.includes(node)) });
+    return read('with one other node in each region');
+  };
+  const alone = await readAlone().finally(() => Promise.all(third.map(bringOnline)));
+  await ring.waitUntilAllUp();
+  return [...alone, ...(await read('with all nodes'))];
+}
+
+async function checkFinalState(
+  testbed: Testbed,
+  { operations, when }: { readonly operations: readonly Operation[]; readonly when: string },
+): Promise<readonly Finding[]> {
+  const final = await readFinalState(testbed, { operations, atOnce: READ_CONCURRENCY });
+  const { findings } = findingsOf(
+    { operations, final, lagMsMax: LAG_MS_MAX },
+    {
+      'deleted accounts that returned, and other writes that were lost': ['lost-write', 'duplicate-claim'],
+      'revoked sessions and used tokens that returned': ['dead-token-alive'],
+    },
+  );
+  return findings.map((finding) => ({ ...finding, what: `${finding.what} (${when})` }));
+}
+
+/** Creates the control rows. */
+async function makeControl(ring: TestCluster, operator: Operator) {
+  const replicas = ring.description.regions.map(({ name, replicationFactor }) => [name, replicationFactor] as const);
+  await changeSchema(ring.description, [
+    `CREATE KEYSPACE IF NOT EXISTS ${CONTROL} WITH replication = ${dataCentresClause(Object.fromEntries(replicas))}`,
+    `CREATE TABLE IF NOT EXISTS ${CONTROL}.rows (id int PRIMARY KEY, value text) WITH gc_grace_seconds = ${GRACE_SECONDS}`,
+  ]);
+  const each = async (cql: string, values: (id: number) => readonly unknown[]) => {
+    for (let id = 0; id < CONTROL_ROWS; id += 1) await operator.execute(cql, values(id));
+  };
+  await each(`INSERT INTO ${CONTROL}.rows (id, value) VALUES (?, ?)`, (id) => [id, 'there']);
+  return {
+    end: () => each(`DELETE FROM ${CONTROL}.rows WHERE id = ?`, (id) => [id]),
+    returned: async () => {
+      const found = new Set<number>();
+      for (let id = 0; id < CONTROL_ROWS; id += 1) {
+        const rows = await operator.execute(`SELECT id FROM ${CONTROL}.rows WHERE id = ?`, [id]);
+        if (rows.length > 0) found.add(id);
+      }
+      return found.size;
+    },
+    drop: async () => {
+      await operator.execute(`DROP KEYSPACE IF EXISTS ${CONTROL}`);
+    },
+  };
+}

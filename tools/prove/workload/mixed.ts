@@ -1,0 +1,130 @@
+/**
+ * A random workload of account, session and token operations. Several clients act on each account concurrently, each
+ * time in a random region.
+ */
+
+import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
+import type { OneTimeTokenKind, SealedAccountRecord } from '../../../app/storage/records.ts';
+import type { Operation } from '../history/history.ts';
+import {
+  createAccount,
+  deleteAccount,
+  endSession,
+  openSession,
+  openToken,
+  readAccount,
+  type SimulatedUser,
+  setPassword,
+  takeToken,
+  useSession,
+  verify,
+} from './operations.ts';
+import { createRecorder } from './recorder.ts';
+import type { Testbed } from './testbed.ts';
+
+const CLIENTS_PER_ACCOUNT = 3;
+/** After this many actions the workload moves to a new email, which keeps the linearizability search small. */
+const ACTIONS_PER_CLIENT = 40;
+const BETWEEN_ACTIONS_MS = 40;
+const KINDS: readonly OneTimeTokenKind[] = ['keyFetchToken', 'passwordChangeToken', 'accountResetToken'];
+
+/** Concurrent attempts to consume each one-time token. */
+const TAKERS = 3;
+/** Pick among this many recent tokens or sessions, because most older ones are revoked. */
+const REMEMBERED = 6;
+
+/** Relative weights of the actions. */
+const WEIGHTS = {
+  'set-password': 7,
+  verify: 6,
+  delete: 2,
+  'open-session': 20,
+  'end-session': 9,
+  'use-session': 26,
+  'open-token': 14,
+  'take-token': 16,
+} as const;
+type Action = keyof typeof WEIGHTS;
+const ACTIONS = Object.entries(WEIGHTS).flatMap(([action, share]) => Array<Action>(share).fill(action as Action));
+
+/** State shared by the clients of one account. */
+interface AccountState {
+  readonly email: string;
+  readonly sessions: string[];
+  readonly tokens: { readonly kind: OneTimeTokenKind; readonly storedId: string }[];
+}
+
+/** Runs the workload. @param options `goesOn` is called before each action, with the number of operations so far. */
+export async function runMixedWorkload(
+  testbed: Testbed,
+  { accountsAtOnce, name, goesOn }: { accountsAtOnce: number; name: string; goesOn: (operations: number) => boolean },
+): Promise<readonly Operation[]> {
+  const recorder = createRecorder(testbed.clock, name);
+  let households = 0;
+  function* nextHouseholds(): Generator<AccountState> {
+    while (goesOn(recorder.operations.length)) {
+      households += 1;
+      yield { email: `${name}-${households}@life.example`, sessions: [], tokens: [] };
+    }
+  }
+  await forEachConcurrent(nextHouseholds(), { atOnce: accountsAtOnce }, async (household) => {
+    const runClient = async (member: number) => {
+      const requester = { clientAddress: `${household.email} ${member}` };
+      for (let actions = 0; actions < ACTIONS_PER_CLIENT && goesOn(recorder.operations.length); actions += 1) {
+        const region = testbed.random.pick(testbed.regions);
+        await takeAction({ region, recorder, testbed, requester }, household);
+        await testbed.clock.pause(testbed.random.below(2 * BETWEEN_ACTIONS_MS));
+      }
+    };
+    await Promise.all(Array.from({ length: CLIENTS_PER_ACCOUNT }, (_, member) => runClient(member)));
+  });
+  return recorder.operations;
+}
+
+async function takeAction(user: SimulatedUser, household: AccountState): Promise<void> {
+  const account = await readAccount(user, household.email);
+  if (account === undefined) {
+    await createAccount(user, { email: household.email, replacesUid: undefined });
+    return;
+  }
+  await takeActionOn(user, { household, account, action: user.testbed.random.pick(ACTIONS) });
+}
+
+async function takeActionOn(
+  user: SimulatedUser,
+  { household, account, action }: { household: AccountState; account: SealedAccountRecord; action: Action },
+): Promise<void> {
+  const { random } = user.testbed;
+  const { sessions, tokens } = household;
+  switch (action) {
+    case 'set-password':
+      await setPassword(user, account);
+      return;
+    case 'verify':
+      await verify(user, account);
+      return;
+    case 'delete':
+      await deleteAccount(user, account);
+      return;
+    case 'open-session':
+      sessions.push(await openSession(user, account));
+      return;
+    case 'end-session':
+      if (sessions.length > 0) await endSession(user, random.pick(sessions.slice(-REMEMBERED)));
+      return;
+    case 'use-session':
+      if (sessions.length > 0) await useSession(user, random.pick(sessions.slice(-REMEMBERED)));
+      return;
+    case 'open-token': {
+      const kind = random.pick(KINDS);
+      tokens.push({ kind, storedId: await openToken(user, account, kind) });
+      return;
+    }
+    case 'take-token': {
+      if (tokens.length === 0) return;
+      const { kind, storedId } = random.pick(tokens.slice(-REMEMBERED));
+      await Promise.all(Array.from({ length: TAKERS }, () => takeToken(user, kind, storedId)));
+      return;
+    }
+  }
+}

@@ -1,0 +1,35 @@
+/** Creates and reads the device and storage node assignment of a simulated user. */
+
+import { SYNC_SERVICE as service } from '../../../app/domain/assignments/services.ts';
+import type { Store } from '../../../app/storage/open.ts';
+import type { CohortUser } from './cohort.ts';
+import { withRetries } from './with-retries.ts';
+
+const NODE = 'https://years.example';
+
+/** @returns the user's uid on the storage node. */
+export async function createUserResources(
+  { account: { uid, generation }, session }: CohortUser,
+  store: Store,
+): Promise<number | undefined> {
+  const push = { pushCallback: null, pushPublicKey: null, pushAuthKey: null, availableCommands: null };
+  const device = {
+    ...push,
+    uid,
+    id: uid,
+    sessionStoredId: session,
+    name: 'laptop',
+    type: 'desktop',
+    createdAt: Date.now(),
+  };
+  await withRetries(() => store.registerDevice(device));
+  const claims = { generation: BigInt(generation), keysChangedAt: BigInt(generation), clientState: 'aa' };
+  await withRetries(() => store.addNode(service, { node: NODE, capacity: 1 }));
+  await withRetries(() => store.assignUser({ service, email: uid }, { seen: undefined, claims, node: NODE }));
+  return (await readUserResources({ uid, normalizedEmail: '' }, store)).number;
+}
+
+export async function readUserResources(account: Pick<CohortUser['account'], 'uid' | 'normalizedEmail'>, store: Store) {
+  const { user } = await withRetries(() => store.findUser({ service, email: account.uid }));
+  return { number: user?.uid, devices: (await withRetries(() => store.devicesOf(account))).length };
+}

@@ -1,0 +1,36 @@
+/** Implements DescribeTargetHealth from real health checks, because moto reports every target as healthy. */
+
+import type { LoadBalancers, TargetHealth } from '../world.ts';
+import type { Operations } from './api-proxy.ts';
+import { text } from './call.ts';
+
+const REASONS = {
+  initial: { Reason: 'Elb.InitialHealthChecking', Description: 'Initial health checks in progress' },
+  unhealthy: { Reason: 'Target.FailedHealthChecks', Description: 'Health checks failed' },
+  healthy: {},
+  draining: { Reason: 'Target.DeregistrationInProgress', Description: 'Target deregistration is in progress' },
+} as const;
+
+export function loadBalancerOperations({ health }: Pick<LoadBalancers, 'health'>): Operations {
+  return {
+    'elasticloadbalancing:DescribeTargetHealth': (call) => {
+      const arn = text(call, 'TargetGroupArn');
+      const known = health().filter(({ targetGroupArn }) => targetGroupArn === arn);
+      // The target group is unused or does not exist. Moto handles both cases.
+      if (known.length === 0) return undefined;
+      const wanted = Object.entries(call.parameters).flatMap(([name, value]) =>
+        /^Targets\.member\.\d+\.Id$/.test(name) ? [value] : [],
+      );
+      const shown = known.filter(({ targetId }) => wanted.length === 0 || wanted.includes(targetId));
+      return { TargetHealthDescriptions: { member: shown.map(describe) } };
+    },
+  };
+}
+
+function describe({ targetId, port, state }: TargetHealth) {
+  return {
+    Target: { Id: targetId, Port: port },
+    HealthCheckPort: port,
+    TargetHealth: { State: state, ...REASONS[state] },
+  };
+}

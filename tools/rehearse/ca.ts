@@ -1,0 +1,30 @@
+/** The rehearsal's CA, which replaces the AWS and public CAs. Its private key never leaves the sandbox. */
+
+import { createNodeCertificate, createCa as createSigner } from '../../app/cli/keys/certificates.ts';
+import type { RehearsalCa } from './world.ts';
+
+type Issued = Awaited<ReturnType<RehearsalCa['issue']>>;
+
+/** Long enough to outlast a forgotten rehearsal. */
+const CA_VALIDITY_DAYS = 365;
+
+export async function createRehearsalCa(): Promise<RehearsalCa> {
+  const signer = await createSigner('rehearsal CA', Date.now(), CA_VALIDITY_DAYS);
+  const issued = new Map<string, Promise<Issued>>();
+  const issueCertificate = async (domainNames: readonly string[]): Promise<Issued> => {
+    const [first, ...others] = domainNames;
+    if (first === undefined) throw new RangeError('a certificate needs at least one domain name, got none');
+    const leaf = await createNodeCertificate(signer, { domainNames: [first, ...others] }, Date.now());
+    return { certificate: `${leaf.certificatePem}\n${signer.certificatePem}`, privateKey: leaf.privateKeyPem };
+  };
+  return {
+    certificate: signer.certificatePem,
+    privateKey: signer.privateKeyPem,
+    issue: (names) => {
+      const key = names.join(' ');
+      const known = issued.get(key) ?? issueCertificate(names);
+      issued.set(key, known);
+      return known;
+    },
+  };
+}

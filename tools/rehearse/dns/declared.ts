@@ -1,0 +1,94 @@
+/** Reads DNS records, private hosted zones and AWS-assigned host names from the deployed templates. */
+
+import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
+import type { ResourceRegistry } from '../../trial/resource-registry.ts';
+import { type LoadBalancer, readLoadBalancers } from '../load-balancers/declared.ts';
+import { endpointAddresses } from '../network/aws-addresses.ts';
+import { readRegionNetworks } from '../network/declared.ts';
+import { searchLink } from '../opensearch/declared.ts';
+
+/** Names are lowercase and have no trailing dot. */
+export interface DnsRecord {
+  readonly zoneId: string;
+  readonly name: string;
+  readonly type: string;
+  readonly seconds: number;
+  /** The record data in Route 53 syntax. Empty for an alias record. */
+  readonly values: readonly string[];
+  readonly alias: { readonly name: string; readonly needsTargets: boolean } | undefined;
+  /** The region of a latency record. The nearest healthy region is returned. */
+  readonly region: string | undefined;
+  readonly checkId: string | undefined;
+}
+
+export interface PrivateZone {
+  readonly id: string;
+  readonly name: string;
+  /** The regions of the associated VPCs. */
+  readonly regions: readonly string[];
+}
+
+export interface DnsConfig {
+  readonly networks: readonly { readonly region: string; readonly range: string; readonly zones: Zones }[];
+  readonly privateZones: readonly PrivateZone[];
+  readonly records: readonly DnsRecord[];
+  readonly balancers: readonly LoadBalancer[];
+  /** Interface VPC endpoints. */
+  readonly endpoints: readonly {
+    readonly region: string;
+    readonly name: string;
+    readonly addresses: readonly string[];
+  }[];
+  /** OpenSearch domains, by their AWS-assigned endpoint name. */
+  readonly domains: readonly { readonly name: string; readonly address: string }[];
+}
+
+/** The CIDR block and Availability Zone of each subnet. */
+type Zones = readonly { readonly range: string; readonly zone: string }[];
+
+/** The TTL that Route 53 uses for alias records. */
+const ALIAS_SECONDS = 60;
+
+export function readDnsConfig(registry: ResourceRegistry): DnsConfig {
+  const networks = readRegionNetworks(registry);
+  return {
+    networks: networks.map(({ region, range, subnets }) => ({ region, range, zones: subnets })),
+    privateZones: registry.ofType('AWS::Route53::HostedZone').flatMap(({ physicalId, declared }) => {
+      const regions = asArray(declared['VPCs']).map((one) => String(asObject(one)['VPCRegion']));
+      return regions.length === 0 ? [] : [{ id: physicalId, name: normalizeDnsName(declared['Name']), regions }];
+    }),
+    records: registry.ofType('AWS::Route53::RecordSet').map(({ declared }) => readRecord(declared)),
+    balancers: readLoadBalancers(registry),
+    endpoints: endpointAddresses(registry).map(({ region, serviceName, addresses }) => {
+      const service = serviceName.split('.').at(-1);
+      return { region, name: `${service}.${region}.amazonaws.com`, addresses };
+    }),
+    domains: registry.ofType('AWS::OpenSearchService::Domain').map((domain) => ({
+      name: normalizeDnsName(domain.attributes['DomainEndpoint']),
+      address: searchLink(registry, domain).address,
+    })),
+  };
+}
+
+export function normalizeDnsName(name: unknown): string {
+  return String(name).toLowerCase().replace(/\.$/, '');
+}
+
+function readRecord(declared: Properties): DnsRecord {
+  const { AliasTarget: alias, Region: region, HealthCheckId: checkId } = declared;
+  const { DNSName: target, EvaluateTargetHealth: evaluates } = asObject(alias);
+  return {
+    zoneId: String(declared['HostedZoneId']),
+    name: normalizeDnsName(declared['Name']),
+    type: String(declared['Type']),
+    seconds: Number(declared['TTL'] ?? ALIAS_SECONDS),
+    values: asArray(declared['ResourceRecords']).map(String),
+    alias:
+      alias === undefined
+        ? undefined
+        : // The AWS console and some tools add a `dualstack.` prefix, which resolves to the same load balancer.
+          { name: normalizeDnsName(target).replace(/^dualstack\./, ''), needsTargets: evaluates === true },
+    region: typeof region === 'string' ? region : undefined,
+    checkId: typeof checkId === 'string' ? checkId : undefined,
+  };
+}

@@ -1,0 +1,160 @@
+/** Boots a systemd-nspawn container on an existing root file system and network namespace. */
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync, mkdirSync, openSync, readFileSync, readlinkSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { command } from './command.ts';
+import { BOOTING_NICENESS } from './cpu-priority.ts';
+
+/** The init process normally appears within 200 ms, but takes longer while twenty containers start. */
+const INIT_TIMEOUT_MS = 60_000;
+const POLL_MS = 50;
+/** Allows Cassandra to flush to disk. Each unit also has its own stop timeout, and EC2 waits for minutes. */
+const SHUT_DOWN_TIMEOUT_MS = 90_000;
+const CGROUPS = '/sys/fs/cgroup';
+
+export interface Container {
+  /** The PID of the init process, for use with `nsenter`. */
+  readonly leader: number;
+  readonly ended: Promise<void>;
+  /** Shuts down gracefully, and kills the container after a timeout. */
+  shutDown(): Promise<void>;
+  /** Kills the container, like a power loss. */
+  kill(): Promise<void>;
+}
+
+interface ContainerOptions {
+  /** Also the name of the network namespace. */
+  readonly name: string;
+  readonly hostname: string;
+  readonly root: string;
+  /** Receives systemd's output from before journald starts. */
+  readonly consoleFile: string;
+}
+
+/**
+ * Starts the container. Resolves before its units have started.
+ * @throws Error with the last lines of console output.
+ */
+export async function startContainer({ name, hostname, root, consoleFile }: ContainerOptions): Promise<Container> {
+  const cgroup = cgroupOf(name);
+  mkdirSync(cgroup, { recursive: true });
+  const console = openSync(consoleFile, 'w');
+  const nspawn = [
+    ...['systemd-nspawn', '--quiet', `--directory=${root}`, '--boot', `--machine=${name}`, `--hostname=${hostname}`],
+    // The sandbox has no systemd to register with.
+    ...['--register=no', '--keep-unit', '--link-journal=no', '--resolv-conf=off', '--timezone=off', '--console=pipe'],
+    // Cassandra nodes configure their persistent network interface themselves.
+    '--capability=CAP_NET_ADMIN',
+  ];
+  // Use nsenter, because with `--network-namespace-path` /sys would show another namespace's interfaces.
+  const joinCgroup = 'echo 0 >"$1/cgroup.procs"; shift; exec "$@"';
+  const nice = ['nice', `--adjustment=${BOOTING_NICENESS}`];
+  const parameters = ['-c', joinCgroup, 'sh', cgroup, ...nice, 'nsenter', `--net=/run/netns/${name}`, ...nspawn];
+  const child = spawn('/bin/sh', parameters, {
+    env: { PATH: process.env['PATH'], SYSTEMD_NSPAWN_API_VFS_WRITABLE: 'network' },
+    stdio: ['ignore', console, console],
+    // The kernel's autogroup scheduling is per session, so each container gets its own.
+    detached: true,
+  });
+  closeSync(console);
+  let hasExited = false;
+  const ended = once(child, 'exit').then(async () => {
+    hasExited = true;
+    await removeCgroup(cgroup);
+  });
+  const pid = child.pid ?? 0;
+  const leader = await waitForInitProcess(pid, () => hasExited);
+  if (leader === undefined) {
+    child.kill('SIGKILL');
+    await ended;
+    throw new Error(
+      `${name} did not boot: ${readFileSync(consoleFile, 'utf8').trim().split('\n').slice(-5).join('; ')}`,
+    );
+  }
+  const kill = async () => {
+    if (hasExited) return;
+    signal(leader, 'SIGKILL');
+    await ended;
+  };
+  return {
+    leader,
+    ended,
+    kill,
+    shutDown: async () => {
+      if (hasExited) return;
+      child.kill('SIGTERM');
+      const timer = setTimeout(() => signal(leader, 'SIGKILL'), SHUT_DOWN_TIMEOUT_MS);
+      await ended.finally(() => clearTimeout(timer));
+    },
+  };
+}
+
+/** Returns the directory of a container's cgroup. */
+export function cgroupOf(name: string): string {
+  return `${CGROUPS}/${name}`;
+}
+
+/** Runs `work` while the container's processes are frozen. A frozen container can still be killed. */
+export async function whileFrozen(name: string, work: () => Promise<void>): Promise<void> {
+  const file = `${cgroupOf(name)}/cgroup.freeze`;
+  await writeFile(file, '1');
+  try {
+    await work();
+  } finally {
+    // The cgroup is gone if the container was killed in the meantime.
+    await writeFile(file, '0').catch(() => undefined);
+  }
+}
+
+/**
+ * Waits for the init process. Its namespaces are fully set up once the child of systemd-nspawn has executed systemd.
+ */
+async function waitForInitProcess(parent: number, hasExited: () => boolean): Promise<number | undefined> {
+  const deadline = Date.now() + INIT_TIMEOUT_MS;
+  while (!hasExited() && Date.now() < deadline) {
+    for (const child of childrenOf(parent)) {
+      if (/\/(systemd|init)$/.test(programOf(child))) return child;
+    }
+    await sleep(POLL_MS);
+  }
+  return undefined;
+}
+
+function childrenOf(pid: number): readonly number[] {
+  try {
+    return readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').trim().split(' ').filter(Boolean).map(Number);
+  } catch {
+    return [];
+  }
+}
+
+function programOf(pid: number): string {
+  try {
+    return readlinkSync(`/proc/${pid}/exe`);
+  } catch {
+    return '';
+  }
+}
+
+function signal(pid: number, name: NodeJS.Signals): void {
+  try {
+    process.kill(pid, name);
+  } catch {
+    // The process has already exited.
+  }
+}
+
+/** Removes a cgroup tree depth-first. Retries, because a cgroup stays busy briefly after its last process exits. */
+async function removeCgroup(cgroup: string): Promise<void> {
+  for (let attempt = 0; attempt < 20; attempt += 1) {
+    const removed = await command('find', cgroup, '-depth', '-type', 'd', '-exec', 'rmdir', '{}', '+').then(
+      () => true,
+      () => false,
+    );
+    if (removed) return;
+    await sleep(POLL_MS);
+  }
+}

@@ -1,0 +1,123 @@
+/**
+ * Runs one container per EC2 instance in moto. A single reconciliation loop applies all changes to instances,
+ * interfaces and volumes, whether they come from an instance, an operator or Auto Scaling.
+ */
+
+import { readFileSync, writeFileSync } from 'node:fs';
+import { mkdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { EmulatedAccount, LoadBalancers, Machines, Network } from '../world.ts';
+import { backUp } from './back-up.ts';
+import { runInContainer } from './command.ts';
+import { createFleet } from './fleet.ts';
+import { resolveInstanceName } from './instance-name.ts';
+import { createContainerFactory } from './prepare.ts';
+import { createVolumes } from './volumes.ts';
+
+/** Listing a region's instances costs moto about 20 ms of CPU time. */
+const POLL_INTERVAL_MS = 500;
+const POLL_MS = 50;
+/** Covers the longest stop timeout, which is Cassandra's. */
+const WAIT_TIMEOUT_MS = 120_000;
+/** Systemd uses about seven inotify instances per container, so the default of 128 is too low for twenty containers. */
+const INOTIFY_INSTANCES_MIN = 1024;
+const INOTIFY_FILE = '/proc/sys/fs/inotify/max_user_instances';
+/** On the sandbox's tmpfs. Anything that an instance writes outside its volumes is discarded with it. */
+const MEMORY_FOLDER = '/run/machines';
+
+interface MachinesOptions {
+  readonly network: Network;
+  readonly balancers: LoadBalancers;
+  /** Image directories by the SSM parameter that launch templates reference. */
+  readonly images: ReadonlyMap<string, string>;
+  /** The directory for volume files. Volumes of a previous rehearsal are reused. */
+  readonly folder: string;
+  /** Runs services only in this region. Other regions run only Cassandra nodes. @default - all regions */
+  readonly only?: string | undefined;
+  /** Called after an instance has started, stopped or gained an interface. */
+  readonly onChange: () => void;
+}
+
+export async function openMachines(world: EmulatedAccount, options: MachinesOptions): Promise<Machines> {
+  const { network, balancers, images, folder, only, onChange } = options;
+  // The limit is not restored afterwards, because another rehearsal may depend on it.
+  if (Number(readFileSync(INOTIFY_FILE, 'utf8')) < INOTIFY_INSTANCES_MIN) {
+    writeFileSync(INOTIFY_FILE, String(INOTIFY_INSTANCES_MIN));
+  }
+  await mkdir(MEMORY_FOLDER, { recursive: true });
+
+  const volumes = createVolumes(world, join(folder, 'volumes'));
+  const prepare = createContainerFactory(world, { network, volumes, images, folder: MEMORY_FOLDER });
+  const closing = new AbortController();
+  const fleet = createFleet(world, {
+    network,
+    balancers,
+    only,
+    prepare,
+    onStep: () => !closing.signal.aborted && onChange(),
+  });
+  const loop = reconcileLoop(fleet.look, closing.signal);
+
+  const memberByName = (name: string) => {
+    const member = fleet.members.get(resolveInstanceName([...fleet.members.keys()], name));
+    if (member === undefined) throw new RangeError(`${name} is gone`);
+    return member;
+  };
+  const locals = () => [...fleet.members.values()].flatMap(({ local }) => local ?? []);
+  const callEc2 = async (operation: 'StartInstances' | 'StopInstances', name: string) => {
+    const { id, region } = memberByName(name).instance;
+    await world.moto.call({ service: 'ec2', region, operation, parameters: { InstanceIds: [id] } });
+  };
+
+  return {
+    get running() {
+      return locals().flatMap(({ isOnNetwork, description }) => (isOnNetwork ? description : []));
+    },
+    run: async (instanceId, command, secondsMax) => {
+      const leader = locals().find(({ description }) => description.instanceId === instanceId)?.leader;
+      if (leader === undefined) throw new RangeError(`instance ${instanceId} is not running`);
+      return runInContainer(leader, command, secondsMax);
+    },
+    kill: async (name) => memberByName(name).local?.end('killed'),
+    stop: async (name) => {
+      const member = memberByName(name);
+      member.isHeld = true;
+      await callEc2('StopInstances', name);
+      await until(() => member.isDown && member.work === undefined, `${name} did not shut down`);
+    },
+    start: async (name) => {
+      const member = memberByName(name);
+      await callEc2('StartInstances', name);
+      await until(() => !member.isDown && member.work === undefined, `${name} did not start`);
+      member.isHeld = false;
+    },
+    backUp: () => backUp(fleet, { moto: world.moto, volumes }),
+    close: async () => {
+      closing.abort();
+      await loop;
+      await fleet.close();
+      await rm(MEMORY_FOLDER, { recursive: true, force: true });
+    },
+  };
+}
+
+/** Reconciles until aborted. An error is logged once and does not stop the loop. */
+async function reconcileLoop(reconcile: () => Promise<void>, signal: AbortSignal): Promise<void> {
+  let lastError = '';
+  while (!signal.aborted) {
+    await reconcile().catch((error: unknown) => {
+      if (!signal.aborted && String(error) !== lastError) process.stderr.write(`instances: ${String(error)}\n`);
+      lastError = String(error);
+    });
+    await sleep(POLL_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
+  }
+}
+
+async function until(isDone: () => boolean, message: string): Promise<void> {
+  const deadline = Date.now() + WAIT_TIMEOUT_MS;
+  while (!isDone()) {
+    if (Date.now() > deadline) throw new Error(`${message} within ${WAIT_TIMEOUT_MS / 1000} s`);
+    await sleep(POLL_MS);
+  }
+}

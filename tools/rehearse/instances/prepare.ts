@@ -1,0 +1,65 @@
+/** Resolves a new instance's image layers, launch settings, memory size and DNS server. */
+
+import { mkdtemp } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { EmulatedAccount, Network } from '../world.ts';
+import { createInstanceContainer, type InstanceContainer } from './instance-container.ts';
+import { type Instance, readLaunch, readMemoryMiB } from './instances.ts';
+import { createRehearsalLayer } from './root-file-system.ts';
+import type { Volumes } from './volumes.ts';
+
+interface PrepareOptions {
+  readonly network: Network;
+  readonly volumes: Volumes;
+  /** Image directories by the SSM parameter that launch templates reference. */
+  readonly images: ReadonlyMap<string, string>;
+  /** A tmpfs directory that disappears with the sandbox. */
+  readonly folder: string;
+}
+
+/** @returns a function that configures an instance's container without starting it. */
+export function createContainerFactory(
+  { moto, registry, authority }: EmulatedAccount,
+  { images, folder, ...deps }: PrepareOptions,
+): (name: string, instance: Instance) => Promise<InstanceContainer> {
+  const layers = new Map<string, Promise<string>>();
+  const memory = new Map<string, Promise<number>>();
+
+  return async (name, instance) => {
+    const launch = await readLaunch(moto, instance);
+    const image = images.get(launch.imageParameter);
+    if (image === undefined)
+      throw new RangeError(`${name} needs the image ${launch.imageParameter}, which has not been built`);
+    const layer = await memoize(layers, image, async () => {
+      const own = await mkdtemp(join(folder, 'layer-'));
+      return createRehearsalLayer(image, { folder: own, certificate: authority.certificate });
+    });
+    const memoryMiB = await memoize(memory, instance.type, () => readMemoryMiB(moto, instance));
+    const network = String(registry.byPhysicalId(instance.vpcId, instance.region)?.declared['CidrBlock']);
+    const nameServer = nameServerOf(network);
+    return createInstanceContainer(
+      { name, instance, launch, image: [layer, image], nameServer, memoryMiB },
+      { folder, ...deps },
+    );
+  };
+}
+
+/** Shares one promise per key between callers. A rejected promise is evicted, so that the next caller retries. */
+function memoize<Value>(cache: Map<string, Promise<Value>>, key: string, make: () => Promise<Value>): Promise<Value> {
+  const known = cache.get(key);
+  if (known !== undefined) return known;
+  const value = make();
+  cache.set(key, value);
+  value.catch(() => cache.delete(key));
+  return value;
+}
+
+/**
+ * Returns the VPC resolver's address, which is the base of the CIDR block plus two.
+ * @param network for example 10.40.0.0/16.
+ */
+export function nameServerOf(network: string): string {
+  const [, start, last] = /^(\d+\.\d+\.\d+\.)(\d+)\/\d+$/.exec(network) ?? [];
+  if (start === undefined) throw new RangeError(`expected a CIDR block such as 10.40.0.0/16, got ${network}`);
+  return `${start}${Number(last) + 2}`;
+}

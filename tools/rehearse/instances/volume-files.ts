@@ -1,0 +1,84 @@
+/** Stores EBS volumes and snapshots as sparse files. Volume files outlive instances and rehearsals. */
+
+import { createCipheriv } from 'node:crypto';
+import { closeSync, existsSync, ftruncateSync, openSync, rmSync, writeSync } from 'node:fs';
+import { mkdir, rename, rm, truncate } from 'node:fs/promises';
+import { join } from 'node:path';
+import * as z from 'zod';
+import { sampledRanges } from '../../../app/host/boot/blank-device.ts';
+import { VOLUME_TAG } from '../../../lib/names.ts';
+import type { EmulatedAccount } from '../world.ts';
+import { command } from './command.ts';
+
+const BYTES_PER_GIB = 2 ** 30;
+
+const describedSchema = z.object({
+  Volumes: z.tuple([
+    z.object({
+      Size: z.number(),
+      SnapshotId: z.string().default(''),
+      Tags: z.array(z.object({ Key: z.string(), Value: z.string() })).default([]),
+    }),
+  ]),
+});
+
+export interface VolumeFiles {
+  /** Returns a volume's file, creating it if necessary. The volume need not belong to a stack. */
+  fileOf(volumeId: string, region: string): Promise<string>;
+  /** Copies the volume's current content. The caller must prevent concurrent writes. */
+  snapshot(snapshotId: string, of: { readonly volumeId: string; readonly region: string }): Promise<void>;
+}
+
+/** @param folder holds one file per volume. Files are named by tag, because moto assigns new IDs on every start. */
+export function createVolumeFiles({ moto }: Pick<EmulatedAccount, 'moto'>, folder: string): VolumeFiles {
+  const idOfFile = new Map<string, string>();
+  const snapshots = join(folder, 'snapshots');
+  rmSync(snapshots, { recursive: true, force: true });
+
+  const fileOf: VolumeFiles['fileOf'] = async (volumeId, region) => {
+    const described = await moto.call({
+      service: 'ec2',
+      region,
+      operation: 'DescribeVolumes',
+      parameters: { VolumeIds: [volumeId] },
+    });
+    const [{ Size, SnapshotId, Tags }] = describedSchema.parse(described).Volumes;
+    const name = Tags.find(({ Key }) => Key === VOLUME_TAG)?.Value.replaceAll('/', '-') ?? volumeId;
+    const file = join(folder, `${region}-${name}.img`);
+    // A new volume has replaced the previous one with this tag.
+    if (idOfFile.has(file) && idOfFile.get(file) !== volumeId) await rm(file, { force: true });
+    idOfFile.set(file, volumeId);
+    await mkdir(snapshots, { recursive: true });
+    if (!existsSync(file)) {
+      // Write to a temporary file, so that a partial copy is never mistaken for the volume.
+      if (SnapshotId === '') writeNewVolume(`${file}.part`, Size * BYTES_PER_GIB);
+      else await command('cp', join(snapshots, SnapshotId), `${file}.part`);
+      await rename(`${file}.part`, file);
+    }
+    await truncate(file, Size * BYTES_PER_GIB);
+    return file;
+  };
+  return {
+    fileOf,
+    snapshot: async (snapshotId, { volumeId, region }) => {
+      await command('cp', await fileOf(volumeId, region), join(snapshots, snapshotId));
+    },
+  };
+}
+
+/**
+ * Creates a file that reads like a new encrypted EBS volume, with the same pseudorandom bytes in every run.
+ * @param ranges where the random bytes go. By default only where an instance samples, so that the file stays sparse.
+ */
+export function writeNewVolume(file: string, bytes: number, ranges = sampledRanges(bytes)): void {
+  const keystream = createCipheriv('aes-128-ctr', Buffer.alloc(16), Buffer.alloc(16));
+  const descriptor = openSync(file, 'w');
+  try {
+    ftruncateSync(descriptor, bytes);
+    for (const { offset, length } of ranges) {
+      writeSync(descriptor, keystream.update(Buffer.alloc(length)), 0, length, offset);
+    }
+  } finally {
+    closeSync(descriptor);
+  }
+}

@@ -1,0 +1,87 @@
+/** Assigns VPC addresses to load balancers and other AWS-managed resources. */
+
+import { createHash } from 'node:crypto';
+import { asArray, asObject } from '../../../cli/assembly.ts';
+import { covers, prefixLength } from '../../../cli/topology/cidr.ts';
+import type { CreatedResource, ResourceRegistry } from '../../trial/resource-registry.ts';
+import { addressAt, awsAddresses } from '../network/aws-addresses.ts';
+import type { Link } from '../world.ts';
+
+/**
+ * Returns a load balancer's network interfaces, one per subnet. The addresses are deterministic, so the proxies and the
+ * DNS server agree without coordination.
+ */
+export function balancerLinks(registry: ResourceRegistry, balancer: CreatedResource): readonly Link[] {
+  const { Subnets: subnets, SubnetMappings: mappings, SecurityGroups: groups, Scheme: scheme } = balancer.declared;
+  const literal = asArray(mappings).map(asObject);
+  const subnetIds = [...asArray(subnets), ...literal.map(({ SubnetId: id }) => id)].map(String);
+  return subnetIds.map((subnetId) => {
+    const address = literal.find(({ SubnetId: id }) => id === subnetId)?.['PrivateIPv4Address'];
+    return linkOf(registry, balancer, {
+      subnetId,
+      securityGroupIds: asArray(groups).map(String),
+      isPublic: scheme === 'internet-facing',
+      ...(typeof address === 'string' && { address }),
+    });
+  });
+}
+
+/** Returns a network interface with an unused address for an AWS-managed resource. */
+export function linkOf(
+  registry: ResourceRegistry,
+  owner: CreatedResource,
+  link: Pick<Link, 'subnetId' | 'securityGroupIds' | 'isPublic'> & { readonly address?: string },
+): Link {
+  const { region } = owner.stack;
+  const address = link.address ?? freeAddress(registry, owner, link.subnetId);
+  return { ...link, region, address, macAddress: macAddressOf(address) };
+}
+
+/**
+ * Picks an unused, unreserved address from the upper half of the subnet. Instances use the lowest addresses, and
+ * endpoints and gateways the highest. The address is derived from the owner's name, so it is stable when other
+ * resources change.
+ */
+function freeAddress(registry: ResourceRegistry, owner: CreatedResource, subnetId: string): string {
+  const { region } = owner.stack;
+  const cidr = String(registry.byPhysicalId(subnetId, region)?.declared['CidrBlock']);
+  const reserved = registry
+    .ofType('AWS::EC2::SubnetCidrReservation')
+    .filter(({ declared }) => declared['SubnetId'] === subnetId)
+    .map(({ declared }) => String(declared['Cidr']));
+  const half = 2 ** (32 - prefixLength(cidr)) / 2;
+  // The last address is the broadcast address.
+  const choices = Array.from({ length: half - 1 }, (_, index) => addressAt(cidr, half + index));
+  const taken = new Set(awsAddresses(registry).values());
+  for (const other of ownersIn(registry, subnetId, region)) {
+    const first = hashIndex(other, choices.length);
+    const address = [...choices.slice(first), ...choices.slice(0, first)].find(
+      (one) => !taken.has(one) && !reserved.some((range) => covers(range, one)),
+    );
+    if (address === undefined) break;
+    if (other === owner) return address;
+    taken.add(address);
+  }
+  throw new RangeError(`${subnetId} has no address left for ${owner.stack.name}/${owner.id}`);
+}
+
+/** Returns the load balancers and OpenSearch domains in a subnet, in creation order. */
+function ownersIn(registry: ResourceRegistry, subnetId: string, region: string): readonly CreatedResource[] {
+  return registry.resources.filter(({ stack, resource, declared }) => {
+    if (stack.region !== region) return false;
+    if (resource.Type === 'AWS::OpenSearchService::Domain')
+      return asArray(asObject(declared['VPCOptions'])['SubnetIds']).includes(subnetId);
+    return (
+      resource.Type === 'AWS::ElasticLoadBalancingV2::LoadBalancer' && asArray(declared['Subnets']).includes(subnetId)
+    );
+  });
+}
+
+function hashIndex({ stack, id }: CreatedResource, choices: number): number {
+  return createHash('sha256').update(`${stack.name}/${id}`).digest().readUInt32BE() % choices;
+}
+
+function macAddressOf(address: string): string {
+  const octets = address.split('.').map((octet) => Number(octet).toString(16).padStart(2, '0'));
+  return ['06', 'ba', ...octets].join(':');
+}

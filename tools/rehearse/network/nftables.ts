@@ -1,0 +1,223 @@
+/**
+ * Generates the nftables ruleset of a region's router: security groups, NAT, and redirects to the emulated AWS
+ * services.
+ */
+
+import { covers } from '../../../cli/topology/cidr.ts';
+import { INTERNET, publicAddressOf, publicAddressOfLink } from '../world.ts';
+import { addressAt, addressIn } from './aws-addresses.ts';
+import type { Peer, RegionNetwork, Rule } from './declared.ts';
+import type { AttachedLink } from './hosts.ts';
+
+export interface RouterState {
+  readonly network: RegionNetwork;
+  readonly awsAddresses: ReadonlyMap<string, string>;
+  readonly links: readonly AttachedLink[];
+  /** The CIDR blocks of a failed region or of its failed zones. */
+  readonly lost: readonly string[];
+  /** Whether all inter-region traffic is dropped. */
+  readonly isCut: boolean;
+}
+
+/** The firewall mark that routes packets to the emulated AWS services, regardless of the subnet's route table. */
+export const TO_AWS_MARK = 1;
+const TABLE = 'inet vpc';
+
+/** Returns a script that replaces the whole ruleset atomically, without breaking open connections. */
+export function renderRuleset(state: RouterState): string {
+  const { network, links } = state;
+  return [
+    `table ${TABLE} { }`,
+    `delete table ${TABLE}`,
+    `table ${TABLE} {`,
+    ...sets(state),
+    ...groupChains(network),
+    ...filterChains(state),
+    ...natChains(state),
+    '}',
+    ...links.flatMap((link) => memberLines('add', link)),
+    '',
+  ].join('\n');
+}
+
+/** Adds or deletes an interface's security group memberships and public address mapping. */
+export function memberLines(verb: 'add' | 'delete', link: AttachedLink): readonly string[] {
+  const { port, address, securityGroupIds, isPublic } = link;
+  const element = (set: string, value: string) => `${verb} element ${TABLE} ${set} { ${value} }`;
+  const publicAddress = publicAddressOfLink(link);
+  return [
+    element('links', `"${port}" . ${address}`),
+    ...securityGroupIds.map((id) => element(id, address)),
+    ...(isPublic
+      ? [element('leaves_as', `${address} : ${publicAddress}`), element('is_at', `${publicAddress} : ${address}`)]
+      : []),
+  ];
+}
+
+function sets({ network, awsAddresses, lost }: RouterState): readonly string[] {
+  const endpoints = network.endpoints.map((endpoint) => ({
+    ...endpoint,
+    addresses: endpoint.subnetIds.map((subnetId) => addressIn(awsAddresses, endpoint.id, subnetId)),
+  }));
+  const set = (name: string, type: string, elements: readonly string[] = [], flags = '') =>
+    `set ${name} { type ${type}; ${flags} ${elements.length > 0 ? `elements = { ${elements.join(', ')} };` : ''} }`;
+  const groups = new Set([
+    ...network.groupIds,
+    ...network.rules.flatMap(({ peer }) => ('groupId' in peer ? [peer.groupId] : [])),
+  ]);
+  return [
+    set('links', 'ifname . ipv4_addr'),
+    set(
+      'endpoints',
+      'ipv4_addr',
+      endpoints.flatMap(({ addresses }) => addresses),
+    ),
+    // A failed zone also loses the public addresses of its NAT gateways and load balancers.
+    set(
+      'lost',
+      'ipv4_addr',
+      [...lost, ...lost.map(publicAddressOf), ...natAddressesIn(network, lost)],
+      'flags interval;',
+    ),
+    'map leaves_as { type ipv4_addr : ipv4_addr; }',
+    'map is_at { type ipv4_addr : ipv4_addr; }',
+    ...[...groups].map((id) => {
+      const within = endpoints.filter(({ groupIds }) => groupIds.includes(id));
+      return set(
+        id,
+        'ipv4_addr',
+        within.flatMap(({ addresses }) => addresses),
+      );
+    }),
+  ];
+}
+
+/** A packet must match an egress rule of the sender and an ingress rule of the receiver. */
+function groupChains({ rules }: RegionNetwork): readonly string[] {
+  const lines = (way: Rule['way'], verdict: string) =>
+    rules.filter((rule) => rule.way === way).map((rule) => `${ruleMatch(rule)} ${verdict}`);
+  return [
+    'chain receive {',
+    ...lines('in', 'accept'),
+    'drop',
+    '}',
+    // VPC endpoints have no interface, so their ingress rules are applied here, before DNAT.
+    'chain arrive {',
+    'ip daddr @endpoints goto receive',
+    'accept',
+    '}',
+    'chain send {',
+    ...lines('out', 'goto arrive'),
+    'drop',
+    '}',
+  ];
+}
+
+/** The Elastic IP addresses of the NAT gateways whose subnets are within the ranges. */
+function natAddressesIn({ subnets }: RegionNetwork, ranges: readonly string[]): readonly string[] {
+  const within = subnets.filter((subnet) => ranges.some((range) => covers(range, subnet.range))).map(({ id }) => id);
+  const addresses = subnets
+    .flatMap(({ routes }) => routes)
+    .flatMap(({ target }) =>
+      target.kind === 'nat' && within.includes(target.subnetId) ? [target.elasticAddress] : [],
+    );
+  return [...new Set(addresses)];
+}
+
+function ruleMatch({ way, groupId, peer, protocol, fromPort, toPort }: Rule): string {
+  const [own, other] = way === 'out' ? ['saddr', 'daddr'] : ['daddr', 'saddr'];
+  return `ip ${own} @${groupId} ip ${other} ${peerText(peer)}${trafficText(protocol, fromPort, toPort)}`;
+}
+
+function peerText(peer: Peer): string {
+  if ('groupId' in peer) return `@${peer.groupId}`;
+  // The templates use only the S3 prefix list, and S3 shares the address of all emulated AWS APIs.
+  return 'range' in peer ? peer.range : INTERNET.aws;
+}
+
+function trafficText(protocol: string, fromPort: number, toPort: number): string {
+  if (protocol === '-1') return '';
+  if (protocol === 'icmp') return ' meta l4proto icmp';
+  return ` ${protocol} dport ${fromPort === toPort ? fromPort : `${fromPort}-${toPort}`}`;
+}
+
+function filterChains({ network, isCut }: RouterState): readonly string[] {
+  const s3Subnets = network.subnets.filter(({ reachesS3 }) => reachesS3).map(({ range }) => range);
+  const between = (direction: 'iifname' | 'oifname') => (isCut ? [`${direction} "peer*" drop`] : []);
+  // The VPC resolver has an address in the first subnet, but does not fail with that zone.
+  const lost = ['saddr', 'daddr'].map((end) => `ip ${end} @lost ip ${end} != ${addressAt(network.range, 2)} drop`);
+  return [
+    'chain first {',
+    'type filter hook prerouting priority raw; policy accept;',
+    'iifname "link*" iifname . ip saddr != @links drop',
+    ...lost,
+    ...between('iifname'),
+    '}',
+    'chain from_links {',
+    'type filter hook prerouting priority mangle; policy accept;',
+    'iifname != "link*" accept',
+    ...builtInServices(network).map(({ match }) => `${match} meta mark set ${TO_AWS_MARK} accept`),
+    'ip daddr 169.254.0.0/16 drop',
+    `ip daddr @endpoints tcp dport 443 meta mark set ${TO_AWS_MARK}`,
+    ...(s3Subnets.length > 0
+      ? [`ip saddr { ${s3Subnets.join(', ')} } ip daddr ${INTERNET.aws} meta mark set ${TO_AWS_MARK}`]
+      : []),
+    'ct state established,related accept',
+    'goto send',
+    '}',
+    'chain forward {',
+    'type filter hook forward priority filter; policy drop;',
+    // Unassigned VPC addresses are routed to the uplink so that they can be dropped silently here.
+    `oifname "wan" ip daddr ${network.range} drop`,
+    'iifname "wan" oifname "wan" drop',
+    'ct state established,related accept',
+    'iifname "link*" oifname != "link*" accept',
+    // The internet can reach only public addresses.
+    'iifname "wan" ct status & dnat == 0 drop',
+    'oifname "link*" goto receive',
+    '}',
+    'chain last {',
+    'type filter hook postrouting priority 300; policy accept;',
+    ...lost,
+    ...between('oifname'),
+    // A host needs a NAT gateway or a public address to reach the internet.
+    `oifname "wan" meta mark != ${TO_AWS_MARK} ip saddr ${network.range} drop`,
+    '}',
+  ];
+}
+
+function natChains({ network }: RouterState): readonly string[] {
+  const gateways = network.subnets.flatMap(({ range, routes }) =>
+    routes.flatMap(({ target }) => {
+      if (target.kind !== 'nat') return [];
+      return `${range} : ${target.elasticAddress}`;
+    }),
+  );
+  return [
+    'chain arriving {',
+    'type nat hook prerouting priority dstnat; policy accept;',
+    ...builtInServices(network).map(({ match, address }) => `iifname "link*" ${match} dnat ip to ${address}`),
+    `iifname "link*" ip daddr @endpoints tcp dport 443 dnat ip to ${INTERNET.aws}`,
+    'iifname "wan" dnat ip to ip daddr map @is_at',
+    '}',
+    'chain leaving {',
+    'type nat hook postrouting priority srcnat; policy accept;',
+    'oifname != "wan" accept',
+    // Skip SNAT, so that the AWS services see the caller's private address.
+    `meta mark ${TO_AWS_MARK} accept`,
+    ...(gateways.length > 0 ? [`snat ip to ip saddr map { ${gateways.join(', ')} }`] : []),
+    'snat ip to ip saddr map @leaves_as',
+    '}',
+  ];
+}
+
+/** Returns the services that bypass security groups: instance metadata, DNS and NTP. */
+function builtInServices({ range }: RegionNetwork): readonly { readonly match: string; readonly address: string }[] {
+  const names = `ip daddr { 169.254.169.253, ${addressAt(range, 2)} }`;
+  return [
+    { match: 'ip daddr 169.254.169.254 tcp dport 80', address: INTERNET.metadata },
+    { match: `${names} udp dport 53`, address: INTERNET.names },
+    { match: `${names} tcp dport 53`, address: INTERNET.names },
+    { match: 'ip daddr 169.254.169.123 udp dport 123', address: INTERNET.time },
+  ];
+}

@@ -1,0 +1,48 @@
+/**
+ * Deploys new templates to a running rehearsal. Images are built first, outside the sandbox, because the build needs
+ * network access.
+ */
+
+import { spawnSync } from 'node:child_process';
+import { resolve } from 'node:path';
+import { readAssembly, stacksOf } from '../../cli/assembly.ts';
+import { sendConsoleRequest } from './console/client.ts';
+import type { Status } from './console/protocol.ts';
+import { prepareImages } from './images/images.ts';
+import { IMAGE_CACHE } from './start.ts';
+
+/** Avoids `cdk.out`, which would end up owned by root. */
+const WORKING_TREE = '.cache/rehearsal/cdk.out';
+
+export interface DeployOptions {
+  /** A cloud assembly directory. @default - the working tree is synthesized */
+  readonly assembly?: string;
+  /** @default - all regions, sequentially */
+  readonly region?: string;
+}
+
+/**
+ * Resolves when all changed instances have been replaced.
+ * @throws Error that names the stack that rolled back, and the reason.
+ */
+export async function redeploy(
+  { assembly: folder, region }: DeployOptions,
+  say: (line: string) => void,
+): Promise<void> {
+  const { environment } = (await sendConsoleRequest({ command: 'status' }, say)) as Status;
+  const assembly = resolve(folder ?? synthesize());
+  const stacks = stacksOf(readAssembly(assembly), environment);
+  const regions = [...new Set(stacks.map((stack) => stack.region))];
+  if (region !== undefined && !regions.includes(region)) {
+    throw new RangeError(`--region: got "${region}", allowed: ${regions.join(', ')}`);
+  }
+  const images = await prepareImages(stacks, { assembly, folder: IMAGE_CACHE, onProgress: say });
+  await sendConsoleRequest({ command: 'deploy', assembly, region, images: Object.fromEntries(images) }, say);
+}
+
+function synthesize(): string {
+  const command = [...process.execArgv, resolve(import.meta.dirname, '../../cli/synth.ts'), '--output', WORKING_TREE];
+  const { status } = spawnSync(process.execPath, command, { stdio: ['ignore', 'ignore', 'inherit'] });
+  if (status !== 0) throw new Error('synthesizing the working tree failed: nothing was deployed');
+  return WORKING_TREE;
+}

@@ -1,0 +1,59 @@
+/**
+ * Saves and restores secrets between rehearsals (`--keep`). The data on retained volumes cannot be read without them.
+ */
+
+import { existsSync } from 'node:fs';
+import { readFile, rename, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import * as z from 'zod';
+import { asObject } from '../../cli/assembly.ts';
+import { MotoRefused } from '../moto/moto.ts';
+import type { EmulatedAccount } from './world.ts';
+
+const valuesSchema = z.record(z.string(), z.string());
+const CASSANDRA_ROLE = 'ring-node';
+
+/**
+ * Restores the saved values of the declared secrets.
+ * @returns whether a saved file was found.
+ */
+export async function restoreSecrets({ moto, registry }: EmulatedAccount, folder: string): Promise<boolean> {
+  const file = join(folder, 'secrets.json');
+  if (!existsSync(file)) return false;
+  const values = valuesSchema.parse(JSON.parse(await readFile(file, 'utf8')));
+  for (const { declared, physicalId, stack } of registry.ofType('AWS::SecretsManager::Secret')) {
+    const value = values[String(declared['Name'])];
+    if (value === undefined) continue;
+    const parameters = { SecretId: physicalId, SecretString: value };
+    await moto.call({ service: 'secretsmanager', region: stack.region, operation: 'PutSecretValue', parameters });
+  }
+  return true;
+}
+
+/** Saves all secrets. It is called after every change, so that a secret that Cassandra already uses is never lost. */
+export async function saveSecrets({ moto, registry }: EmulatedAccount, folder: string): Promise<void> {
+  const values: Record<string, string> = {};
+  for (const { declared, physicalId, stack } of registry.ofType('AWS::SecretsManager::Secret')) {
+    const call = { service: 'secretsmanager', region: stack.region, operation: 'GetSecretValue' };
+    const response = await moto.call({ ...call, parameters: { SecretId: physicalId } }).catch((error: unknown) => {
+      // The secret exists but has no value yet.
+      if (error instanceof MotoRefused && error.name === 'ResourceNotFoundException') return undefined;
+      throw error;
+    });
+    if (response !== undefined) values[String(declared['Name'])] = String(asObject(response as never)['SecretString']);
+  }
+  const file = join(folder, 'secrets.json');
+  await writeFile(`${file}.new`, JSON.stringify(values), { mode: 0o600 });
+  await rename(`${file}.new`, file);
+}
+
+/** Starts all nodes of an already initialized Cassandra cluster at once, as Auto Scaling does after an outage. */
+export async function startCassandraNodes({ moto, registry }: EmulatedAccount): Promise<void> {
+  const launches = new Map(registry.ofType('AWS::EC2::LaunchTemplate').map((one) => [one.physicalId, one]));
+  for (const { declared, physicalId, stack } of registry.ofType('AWS::AutoScaling::AutoScalingGroup')) {
+    const launch = launches.get(String(asObject(declared['LaunchTemplate'])['LaunchTemplateId']));
+    if (!JSON.stringify(launch?.declared).includes(`"${CASSANDRA_ROLE}"`)) continue;
+    const parameters = { AutoScalingGroupName: physicalId, DesiredCapacity: 1 };
+    await moto.call({ service: 'autoscaling', region: stack.region, operation: 'SetDesiredCapacity', parameters });
+  }
+}

@@ -1,0 +1,101 @@
+/** Creates or updates one resource through its service API. */
+
+import { isDeepStrictEqual } from 'node:util';
+import { type AssembledStack, asObject, type Resource } from '../../cli/assembly.ts';
+import type { Moto } from '../moto/moto.ts';
+import { resolveDynamicReferences } from './dynamic-references.ts';
+import { evaluate, evaluateCondition, type Scope } from './evaluate.ts';
+import { HANDLERS } from './handlers/all.ts';
+import type { ResourceContext, ResourceHandler } from './handlers/resource-handler.ts';
+import type { Outputs } from './outputs.ts';
+import { removeResource } from './removal.ts';
+import { cachedReader, createResourceContext } from './resource-context.ts';
+import type { Coverage, CreatedResource, WritableRegistry } from './resource-registry.ts';
+import { REPLACED_TYPES, updateResource } from './update.ts';
+
+export interface Account {
+  readonly moto: Moto;
+  readonly registry: WritableRegistry;
+  readonly outputs: Outputs;
+  /** Stack IDs by stack name. */
+  readonly stackIds: Map<string, string>;
+  /** Resource names that existed before the deployment, by region and type. */
+  readonly taken: Map<string, Promise<readonly string[]>>;
+  readonly onChange: (resource: CreatedResource) => Promise<void>;
+}
+
+/** Creates a resource, or updates it to match its template. An unchanged resource is left alone. */
+export async function createOrUpdate(stack: AssembledStack, id: string, scope: Scope, account: Account): Promise<void> {
+  const { moto, registry } = account;
+  const resource = stack.template.Resources[id];
+  if (resource === undefined || !conditionIsMet(resource, scope)) return;
+  const handler = HANDLERS[resource.Type];
+  if (handler === undefined) {
+    throw new RangeError(`type: got ${resource.Type}, which has no handler in tools/trial/handlers`);
+  }
+  const declared = asObject(
+    await resolveDynamicReferences(evaluate(resource.Properties ?? {}, scope), cachedReader(moto, stack.region)),
+  );
+  const context = createResourceContext({ stack, id }, { moto, registry });
+  const existing = registry.byLogicalId(stack.name, id);
+  if (existing !== undefined && !REPLACED_TYPES.includes(resource.Type)) {
+    await change(existing, { stack, id, resource, declared }, context, account);
+    return;
+  }
+  if (existing !== undefined && isDeepStrictEqual(existing.declared, declared)) return;
+  const before = await takenNames(handler, resource.Type, stack, account);
+  const made = await handler.make(context, declared);
+  const other = handler.taken && registry.byPhysicalId(made.physicalId, stack.region);
+  if (other !== undefined || before.includes(made.physicalId)) {
+    const holder = other === undefined ? 'a pre-existing resource' : `${other.stack.name}/${other.id}`;
+    throw new RangeError(`${made.physicalId} is taken by ${holder}`);
+  }
+  // Free the old name, so that a rollback can recreate the resource.
+  if (existing !== undefined) await removeResource(existing, account);
+  registry.add({ stack, id, resource, ...made, declared, coverage: coverageOf(handler) });
+}
+
+async function change(
+  existing: CreatedResource,
+  wanted: Pick<CreatedResource, 'stack' | 'id' | 'resource' | 'declared'>,
+  context: ResourceContext,
+  { registry, onChange }: Account,
+): Promise<void> {
+  const { Type: type } = existing.resource;
+  // Remove first, because the registry keeps the first entry for a physical ID.
+  const replace = (one: CreatedResource) => {
+    registry.remove(existing);
+    registry.add(one);
+  };
+  if (type !== wanted.resource.Type)
+    throw new RangeError(`type: got ${wanted.resource.Type}, but the existing resource is ${type}`);
+  if (isDeepStrictEqual(existing.declared, wanted.declared)) {
+    replace({ ...existing, ...wanted });
+    return;
+  }
+  const changed = { ...existing, ...wanted, ...(await updateResource(context, existing, wanted.declared)) };
+  replace(changed);
+  await onChange(changed);
+}
+
+function coverageOf({ read, modelled }: ResourceHandler): Coverage {
+  if (read !== undefined) return 'made';
+  return modelled ? 'modelled' : 'checked';
+}
+
+/** Lists existing names for types whose create API overwrites silently. CloudFormation rejects such collisions. */
+function takenNames(
+  handler: ResourceHandler,
+  type: string,
+  { region }: AssembledStack,
+  { moto, taken }: Account,
+): Promise<readonly string[]> {
+  const key = `${region} ${type}`;
+  const names = taken.get(key) ?? handler.taken?.(cachedReader(moto, region)) ?? Promise.resolve([]);
+  taken.set(key, names);
+  return names;
+}
+
+function conditionIsMet({ Condition: condition }: Resource, scope: Scope): boolean {
+  return condition === undefined || evaluateCondition({ Condition: condition }, scope);
+}

@@ -1,0 +1,58 @@
+/** Creates the context through which resource handlers call moto for a given stack and region. */
+
+import { createHash } from 'node:crypto';
+import { type AssembledStack, asObject } from '../../cli/assembly.ts';
+import type { Moto } from '../moto/moto.ts';
+import type { ReadCall, ResourceContext } from './handlers/resource-handler.ts';
+import type { ResourceRegistry } from './resource-registry.ts';
+
+/** The length of the suffix that CloudFormation appends to generated names. */
+const SUFFIX_CHARACTERS = 12;
+
+export function createResourceContext(
+  { stack, id }: { readonly stack: AssembledStack; readonly id: string },
+  { moto, registry }: { readonly moto: Moto; readonly registry: ResourceRegistry },
+): ResourceContext {
+  const { name, account, region, tags } = stack;
+  const call = async (operation: string, parameters: object, options: object) =>
+    asObject((await moto.call({ region, parameters, ...parseOperation(operation), ...options })) as never);
+  return {
+    stackName: name,
+    id,
+    account,
+    region,
+    tags: Object.entries(tags).map(([Key, Value]) => ({ Key, Value })),
+    registry,
+    call: (operation, parameters, place = {}) => call(operation, parameters, place),
+    check: (operation, parameters) => call(operation, parameters, { checkOnly: true }),
+    generatedName: (charactersMax) => {
+      const suffix = createHash('sha256')
+        .update(`${name}/${id}`)
+        .digest('hex')
+        .slice(0, SUFFIX_CHARACTERS)
+        .toUpperCase();
+      // CloudFormation shortens a long name by truncating both the stack name and the logical ID.
+      const available = charactersMax - SUFFIX_CHARACTERS - 2;
+      const stackPrefix = name.slice(0, Math.max(Math.floor(available / 2), available - id.length)).replace(/-$/, '');
+      return `${stackPrefix}-${id.slice(0, available - stackPrefix.length)}-${suffix}`;
+    },
+  };
+}
+
+/** Returns a reader that caches every response. It is valid only until the next write. */
+export function cachedReader(moto: Moto, region: string): ReadCall {
+  const cache = new Map<string, ReturnType<ReadCall>>();
+  return (operation, parameters = {}) => {
+    const key = JSON.stringify([operation, parameters]);
+    const response =
+      cache.get(key) ??
+      moto.call({ region, parameters, ...parseOperation(operation) }).then((one) => asObject(one as never));
+    cache.set(key, response);
+    return response;
+  };
+}
+
+function parseOperation(operation: string): { readonly service: string; readonly operation: string } {
+  const [service = '', name = ''] = operation.split(':');
+  return { service, operation: name };
+}

@@ -1,0 +1,97 @@
+/** Updates existing resources in place. It supports the changes that a rolling deployment needs. */
+
+import { isDeepStrictEqual } from 'node:util';
+import type { Properties } from '../../cli/assembly.ts';
+import { at, type CreateResult, type ResourceContext } from './handlers/resource-handler.ts';
+import type { CreatedResource } from './resource-registry.ts';
+
+interface Change {
+  /** The properties that may change. Other changes are rejected, because their effect on AWS is not emulated. */
+  readonly allowed: readonly string[];
+  /**
+   * Applies the change in moto and returns the new ID and attributes.
+   * @default - only the registry is updated, which the rehearsal reads
+   */
+  readonly apply?: (context: ResourceContext, before: CreatedResource, declared: Properties) => Promise<CreateResult>;
+}
+
+const CHANGES: Readonly<Record<string, Change>> = {
+  'AWS::EC2::LaunchTemplate': {
+    allowed: ['LaunchTemplateData', 'TagSpecifications'],
+    apply: async (context, { physicalId, attributes }, declared) => {
+      const response = await context.call('ec2:CreateLaunchTemplateVersion', {
+        LaunchTemplateId: physicalId,
+        LaunchTemplateData: declared['LaunchTemplateData'],
+      });
+      const version = String(at(response, 'LaunchTemplateVersion.VersionNumber'));
+      // Moto tags new instances with the default version, regardless of the version that the group uses.
+      await context.call('ec2:ModifyLaunchTemplate', { LaunchTemplateId: physicalId, DefaultVersion: version });
+      return { physicalId, attributes: { ...attributes, LatestVersionNumber: version } };
+    },
+  },
+  'AWS::AutoScaling::AutoScalingGroup': {
+    allowed: ['MinSize', 'MaxSize', 'LaunchTemplate', 'HealthCheckGracePeriod', 'DefaultInstanceWarmup'],
+    apply: async (context, { physicalId, attributes }, declared) => {
+      const { MinSize, MaxSize, LaunchTemplate, HealthCheckGracePeriod } = declared;
+      await context.call('autoscaling:UpdateAutoScalingGroup', {
+        AutoScalingGroupName: physicalId,
+        ...{ MinSize, MaxSize, LaunchTemplate, HealthCheckGracePeriod },
+      });
+      return { physicalId, attributes };
+    },
+  },
+  'AWS::IAM::Role': { allowed: ['Policies', 'ManagedPolicyArns', 'Description', 'AssumeRolePolicyDocument'] },
+  // The change applies to the next image that is built.
+  'AWS::ImageBuilder::DistributionConfiguration': { allowed: ['Distributions', 'Description'] },
+  'AWS::ElasticLoadBalancingV2::LoadBalancer': { allowed: ['LoadBalancerAttributes'] },
+  'AWS::ElasticLoadBalancingV2::Listener': { allowed: ['DefaultActions', 'Certificates', 'SslPolicy'] },
+  'AWS::ElasticLoadBalancingV2::ListenerRule': { allowed: ['Actions', 'Conditions', 'Priority'] },
+  'AWS::ElasticLoadBalancingV2::TargetGroup': {
+    allowed: [
+      'TargetGroupAttributes',
+      'Matcher',
+      'HealthCheckEnabled',
+      'HealthCheckIntervalSeconds',
+      'HealthCheckPath',
+      'HealthCheckPort',
+      'HealthCheckProtocol',
+      'HealthCheckTimeoutSeconds',
+      'HealthyThresholdCount',
+      'UnhealthyThresholdCount',
+    ],
+  },
+};
+
+/**
+ * Types that are updated by replacement: the new resource gets a content-derived name, and the old one is then deleted.
+ */
+export const REPLACED_TYPES: readonly string[] = [
+  'AWS::ImageBuilder::Component',
+  'AWS::ImageBuilder::Image',
+  'AWS::ImageBuilder::ImageRecipe',
+  'AWS::EC2::SecurityGroupIngress',
+  'AWS::EC2::SecurityGroupEgress',
+];
+
+/**
+ * Updates a resource to its newly declared properties.
+ * @throws RangeError that names the properties whose update is not supported.
+ */
+export async function updateResource(
+  context: ResourceContext,
+  before: CreatedResource,
+  declared: Properties,
+): Promise<CreateResult> {
+  const change = CHANGES[before.resource.Type];
+  const differing = differingNames(before.declared, declared);
+  const unsupported = differing.filter((name) => change?.allowed.includes(name) !== true);
+  if (unsupported.length > 0)
+    throw new RangeError(`${unsupported.join(', ')}: changed, but the emulator does not support this update`);
+  const { physicalId, attributes } = before;
+  return change?.apply?.(context, before, declared) ?? { physicalId, attributes };
+}
+
+function differingNames(before: Properties, declared: Properties): readonly string[] {
+  const names = new Set([...Object.keys(before), ...Object.keys(declared)]);
+  return [...names].filter((name) => !isDeepStrictEqual(before[name], declared[name]));
+}
