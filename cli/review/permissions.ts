@@ -1,8 +1,8 @@
 /** Finds the IAM permissions that a change adds or removes, regardless of how they are grouped into statements. */
 
-import { operatorText, resourceTitle, roleTitle } from '../../tools/docs/permissions-page.ts';
 import { type AssembledStack, keyOf, type StackResource } from '../assembly.ts';
 import type { Topology } from '../topology/model.ts';
+import { operatorText, resourceTitle, roleTitle } from '../topology/policy-labels.ts';
 import { readableText, referenceName } from '../topology/readable.ts';
 import { readResourcePolicies, readRoles, type Statement } from '../topology/roles.ts';
 import type { ReviewedEnvironment } from './environments.ts';

@@ -2,9 +2,9 @@
 
 import type { AssembledStack } from '../../cli/assembly.ts';
 import type { Topology } from '../../cli/topology/model.ts';
-import { readableText, referenceName } from '../../cli/topology/readable.ts';
+import { operatorText, resourceTitle, roleTitle } from '../../cli/topology/policy-labels.ts';
+import { readableText } from '../../cli/topology/readable.ts';
 import { type IamRole, readResourcePolicies, readRoles, type Statement } from '../../cli/topology/roles.ts';
-import type { Target } from '../../cli/topology/values.ts';
 
 interface Row {
   readonly who: string;
@@ -29,14 +29,14 @@ const ORDER = [
 /** @param environments topologies by name. `releases` holds the stacks that belong to no environment. */
 export function permissionsPage(environments: Readonly<Record<string, Topology>>): string {
   const roles = mergeSections(environments, (topology) =>
-    readRoles(topology.stacks, topology.values, referenceName).map((role) => ({
+    readRoles(topology.stacks, topology.values).map((role) => ({
       title: roleTitle(role),
       lead: roleSummary(role),
       rows: role.statements.map((statement) => rowOf(statement, role.stack)),
     })),
   );
   const resources = mergeSections(environments, (topology) =>
-    readResourcePolicies(topology.stacks, topology.values, referenceName).map(({ stack, statements, ...place }) => ({
+    readResourcePolicies(topology.stacks, topology.values).map(({ stack, statements, ...place }) => ({
       title: resourceTitle(statements, { stack, attribute: 'Ref', ...place }),
       lead: '',
       rows: statements.map((statement) => rowOf(statement, stack)),
@@ -118,18 +118,6 @@ function sectionLines({ title, lead, environments, rows }: Section, hasPrincipal
   ];
 }
 
-/** Returns a role's description without its environment and region. */
-export function roleTitle({ description, stack }: Pick<IamRole, 'description' | 'stack'>): string {
-  const text = readableText(description, stack);
-  return text.replace(/ of ENV in REGION$/, '').replace(/ in REGION$/, '');
-}
-
-/** Titles a policy by the resource that it governs. In a policy embedded in a resource, `*` means that resource. */
-export function resourceTitle(statements: readonly Statement[], place: Target): string {
-  const about = statements[0]?.resources[0] ?? '*';
-  return about === '*' ? referenceName(place) : readableText(about, place.stack).replace(/\/\*$/, '');
-}
-
 function roleSummary({ trusted, managedPolicies, statements }: IamRole): string {
   const trustedPrincipals = [...new Set(trusted.flatMap(({ principals }) => principals))]
     .map((one) => `\`${one}\``)
@@ -155,18 +143,6 @@ function rowOf({ effect, principals, actions, resources, conditions }: Statement
       .map(({ operator, key, values }) => `\`${key}\` ${operatorText(operator)} ${code(values)}`)
       .join('<br>and '),
   };
-}
-
-/** Translates an IAM condition operator into words. */
-export function operatorText(operator: string): string {
-  const words: Readonly<Record<string, string>> = {
-    Bool: 'is',
-    StringEquals: 'is',
-    ArnEquals: 'is',
-    StringLike: 'is like',
-    'ForAnyValue:StringEquals': 'has',
-  };
-  return words[operator] ?? operator;
 }
 
 function byOrder(left: Section, right: Section): number {
