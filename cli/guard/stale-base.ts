@@ -1,7 +1,7 @@
 /** Detects a base commit whose snapshots are older than its sources. A comparison with them could miss a loss. */
 
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { type AssembledStack, readAssembly } from '../assembly.ts';
@@ -12,7 +12,8 @@ import { parseSnapshots, SNAPSHOTS, type Snapshots, snapshotsOf } from './snapsh
 /** A change of these usually changes templates. */
 const TOPOLOGY = ['regions', 'lib', 'cdk.json'];
 const LOCKFILE = 'package-lock.json';
-const SYNTHESIS_INPUTS = [...TOPOLOGY, 'app', 'operator', 'tools', 'package.json', LOCKFILE];
+/** Older commits have the code of `cli/` in `operator/` and `tools/`. */
+const SYNTHESIS_INPUTS = [...TOPOLOGY, 'app', 'cli', 'operator', 'tools', 'package.json', LOCKFILE];
 /** Synthesis takes seconds. */
 const SYNTHESIS_TIMEOUT_MS = 300_000;
 
@@ -57,7 +58,8 @@ function synthesizeCommit(commit: string, folder: string): readonly AssembledSta
       mkdirSync(dirname(join(root, path)), { recursive: true });
       writeFileSync(join(root, path), content);
     }
-    const { status } = spawnSync(process.execPath, ['cli/topology/synthesize-command.ts', 'assembly'], {
+    const program = `${existsSync(join(root, 'cli')) ? 'cli' : 'tools'}/topology/synthesize-command.ts`;
+    const { status } = spawnSync(process.execPath, [program, 'assembly'], {
       cwd: root,
       stdio: 'ignore',
       timeout: SYNTHESIS_TIMEOUT_MS,
