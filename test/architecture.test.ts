@@ -1,4 +1,4 @@
-/** The plan of the house, held by reading every import and export: who may know whom, and that nothing is exported for nobody. */
+/** Enforces the import rules between folders, and checks for import cycles, unused exports and oversized files. */
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
@@ -9,7 +9,7 @@ import { type Lane, laneOf } from '../tools/test-lanes.ts';
 const LINES_MAX = 400;
 const SOURCE_FOLDERS = ['app', 'bin', 'cli', 'lib', 'regions', 'tools', 'test'];
 
-/** What each room may import beside itself. Platform is everybody's, and knows nobody. */
+/** The paths that each module of `app/` may import from other modules. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   platform: [],
   'domain/accounts': [],
@@ -29,7 +29,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'mail',
     'services/syncstorage/client.ts',
   ],
-  // Of load generators it has an assertion that must be right, and the key that anybody can compute.
+  // From the load test it needs a known-good assertion and the publicly derivable test key.
   'services/tokenserver': [
     'platform',
     'domain/assignments',
@@ -38,7 +38,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'storage',
     'loadtest/assertion-maker.ts',
   ],
-  // It knows a user by a token alone: no account, and no store but its own.
+  // Identifies users by their token only, so it needs no access to accounts.
   'services/syncstorage': ['platform', 'domain/assignments'],
   'services/webhead': [
     'platform',
@@ -59,7 +59,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'domain/accounts/user-agent.ts',
     'domain/oauth/scopes.ts',
   ],
-  // What runs in browsers: only files without anything of Node's.
+  // Runs in browsers, so it may import only files that use no Node API.
   client: [
     ...['domain/accounts/onepw-namespace.ts', 'domain/accounts/service-errors.ts', 'platform/hawk/normalized.ts'],
     'domain/oauth/scopes.ts',
@@ -87,14 +87,14 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'mail/smtp-login.ts',
     // It checks at start that the keyring opens the accounts.
     ...['domain/accounts/sealing.ts', 'services/dbwriter/commands/account-secrets.ts'],
-    // Of a ring of its own, which it configures and brings up as a ring of servers is.
+    // It configures and starts a local Cassandra cluster with the same code as on AWS.
     ...['cassandra/node/configuration', 'cassandra/node/commands/table.ts', 'cassandra/node/management/client.ts'],
     ...['cassandra/admin', 'cli/keys/certificates.ts'],
-    // It takes up new secrets of nodes as the command does that makes them.
+    // It shares the rotation of storage node secrets with the CLI.
     'cli/assignments/rotation.ts',
     // It completes a restore that was interrupted.
     'cli/backup/replacing.ts',
-    // It starts the storage service where people were told that it is.
+    // It starts the storage service at the address that clients were given.
     'services/syncstorage/store/addresses.ts',
     // It moves users to a new URL, in the store that the dbwriter will open.
     ...['domain/assignments/account-users.ts', 'services/dbwriter/config.ts'],
@@ -104,33 +104,31 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'cassandra/node': ['platform', 'host/boot'],
   'cassandra/admin': [
     ...['platform', 'storage', 'cli/explain.ts'],
-    // What it may ask a ring node.
+    // The commands that a Cassandra node accepts.
     'cassandra/node/commands/table.ts',
     'cassandra/node/configuration/admit.ts',
     'cassandra/node/configuration/joining.ts',
   ],
   cli: [
     ...['platform', 'services/keysigner/key-set.ts', 'storage', 'domain/assignments'],
-    // It makes users who exist in a load test only.
+    // It creates assertions for load test users.
     'loadtest',
-    // It restores accounts only where the keys that sealed them are, too.
+    // A restore checks that the keyring can decrypt the accounts.
     ...['services/dbwriter/keyring.ts', 'services/dbwriter/commands/account-secrets.ts', 'domain/accounts/sealing.ts'],
     // It restores the file of the storage service.
     ...['services/syncstorage/store/database.ts', 'services/syncstorage/times.ts'],
   ],
 };
 
-/** What each folder of the topology may import beside itself. Of a service, `lib/` knows only what its settings are; of log lines, their name in the search. */
+/** The imports allowed in the other top-level folders. From `app/`, `lib/` imports only settings and log field names. */
 const TOPOLOGY_MAY_IMPORT: Readonly<Record<string, RegExp>> = {
-  // Commands of whoever deploys. `app/` knows none of them, so that no image depends on a size in `regions/`. Of `lib/` they have what is
-  // data, and needs no CDK.
   cli: /^(app|cli|lib|regions)\//,
   regions: /^regions\//,
   lib: /^(lib|regions)\/|^app\/(([a-z-]+\/)+config|platform\/log-fields)\.ts$/,
   bin: /^(bin|lib|regions)\/|^cli\/(release\/build|report-errors)\.ts$/,
 };
 
-/** Read by people who write clients of their own, whoever imports it here. */
+/** The public API of the client library, whose exports need no importer in this repository. */
 const PUBLIC_INTERFACE = [
   'app/client/browserid.ts',
   'app/client/client.ts',
@@ -138,8 +136,8 @@ const PUBLIC_INTERFACE = [
   'app/client/onepw.ts',
 ];
 
-/** What needs more of a machine than `npm ci` gives it, and the lanes of the tests that may use it. */
-const NEEDS_MORE: Readonly<Record<string, readonly Lane[]>> = {
+/** Helpers that need more than `npm ci`, and the test lanes that may import them. */
+const LANES_BY_HELPER: Readonly<Record<string, readonly Lane[]>> = {
   'test/support/box.ts': ['system', 'ring'],
   'test/support/browser.ts': ['system'],
   'test/support/firefox.ts': ['system'],
@@ -151,32 +149,33 @@ const NEEDS_MORE: Readonly<Record<string, readonly Lane[]>> = {
 interface SourceFile {
   readonly path: string;
   readonly text: string;
-  /** Files of ours, as paths from the project's folder. */
+  /** Imported project files, relative to the project root. */
   readonly imports: readonly string[];
   readonly packages: readonly string[];
 }
 
 const IMPORT = /(?:\bfrom|\bimport\(|^import)\s*'([^']+)'/gm;
-/** Values. A type may be exported because it stands in the signature of one. */
+/** Matches values only. A type may be exported just because it appears in an exported signature. */
 const EXPORT = /^export (?:async )?(?:function|const|class) (\w+)/gm;
 
 const sources = SOURCE_FOLDERS.flatMap(filesBelow).map(readSource);
 const appFiles = sources.filter(({ path }) => path.startsWith('app/'));
 
-describe('the rooms of app/', () => {
-  test.each(appFiles)('$path imports only what its room may know', ({ path, imports }) => {
-    const room = roomOf(path);
-    const allowed = MAY_IMPORT[room];
+describe('the modules of app/', () => {
+  test.each(appFiles)('$path follows the import rules of its module', ({ path, imports }) => {
+    const moduleName = moduleOf(path);
+    const allowed = MAY_IMPORT[moduleName];
     expect(allowed).toBeDefined();
     const forbidden = imports.filter(
-      (imported) => !imported.startsWith(`app/${room}/`) && !allowed?.some((one) => isWithin(imported, `app/${one}`)),
+      (imported) =>
+        !imported.startsWith(`app/${moduleName}/`) && !allowed?.some((one) => isWithin(imported, `app/${one}`)),
     );
     expect(forbidden).toEqual([]);
   });
 
-  test('a rule exists for each room, and no rule for a room that is gone', () => {
-    const rooms = new Set(appFiles.map(({ path }) => roomOf(path)));
-    expect(Object.keys(MAY_IMPORT).sort()).toEqual([...rooms].sort());
+  test('every module has a rule, and every rule has a module', () => {
+    const modules = new Set(appFiles.map(({ path }) => moduleOf(path)));
+    expect(Object.keys(MAY_IMPORT).sort()).toEqual([...modules].sort());
   });
 
   test('the domain imports no package that does I/O', () => {
@@ -187,7 +186,7 @@ describe('the rooms of app/', () => {
     expect(others.filter((name) => name !== 'punycode/punycode.js')).toEqual([]);
   });
 
-  test('a package that is loaded when it is needed is taken by its default: in a release it has no other name', () => {
+  test('dynamic imports of packages use the default export, the only one that the bundle provides', () => {
     const loading = appFiles.flatMap(({ path, text }) =>
       [...text.matchAll(/^.*\bimport\('[^.].*$/gm)].map(([line]) => ({ path, line: line.trim() })),
     );
@@ -195,7 +194,7 @@ describe('the rooms of app/', () => {
     expect(loading.filter(({ line }) => !/\bdefault\b/.test(line))).toEqual([]);
   });
 
-  test('what browsers run imports nothing of Node', () => {
+  test('browser code imports no Node module', () => {
     const roots = appFiles.filter(({ path }) => /^app\/(client|services\/webhead\/pages\/browser)\//.test(path));
     expect(roots.length).toBeGreaterThan(0);
     const reached = new Set(roots.map(({ path }) => path));
@@ -205,15 +204,15 @@ describe('the rooms of app/', () => {
   });
 });
 
-describe('the folders of the topology', () => {
+describe('the other top-level folders', () => {
   const files = sources.filter(({ path }) => (path.split('/')[0] ?? '') in TOPOLOGY_MAY_IMPORT);
 
-  test.each(files)('$path imports only what its folder may know', ({ path, imports }) => {
+  test.each(files)('$path follows the import rules of its folder', ({ path, imports }) => {
     const allowed = TOPOLOGY_MAY_IMPORT[path.split('/')[0] ?? ''];
     expect(imports.filter((imported) => !allowed?.test(imported))).toEqual([]);
   });
 
-  test('stacks only compose: no resource is made in one', () => {
+  test('stacks compose constructs and declare no resources themselves', () => {
     const making = files.filter(
       ({ path, text }) => path.startsWith('lib/stacks/') && /new Cfn(?!Output)\w+\(/.test(text),
     );
@@ -221,7 +220,7 @@ describe('the folders of the topology', () => {
   });
 });
 
-test('tools, the proofs and their ring among them, import neither tests nor benchmarks, which import them', () => {
+test('test rigs import neither tests nor benchmarks', () => {
   const upward = sources
     .filter(({ path }) => path.startsWith('tools/') && !path.startsWith('tools/bench/'))
     .filter(({ imports }) => imports.some((used) => /^(tools\/bench|test)\//.test(used)));
@@ -231,8 +230,21 @@ test('tools, the proofs and their ring among them, import neither tests nor benc
 test('tests that need more than npm ci gives say so in their name', () => {
   const misplaced = sources
     .filter(({ path }) => path.endsWith('.test.ts'))
-    .filter(({ path, imports }) => imports.some((used) => NEEDS_MORE[used]?.includes(laneOf(path)) === false));
+    .filter(({ path, imports }) => imports.some((used) => LANES_BY_HELPER[used]?.includes(laneOf(path)) === false));
   expect(misplaced.map(({ path }) => path)).toEqual([]);
+});
+
+test('there are no import cycles, including cycles of type imports', () => {
+  const cycles: string[] = [];
+  const visited = new Set<string>();
+  const visit = (path: string, importers: readonly string[]) => {
+    if (importers.includes(path)) cycles.push([...importers.slice(importers.indexOf(path)), path].join(' -> '));
+    if (visited.has(path)) return;
+    visited.add(path);
+    for (const imported of sourceAt(path)?.imports ?? []) visit(imported, [...importers, path]);
+  };
+  for (const { path } of sources) visit(path, []);
+  expect(cycles).toEqual([]);
 });
 
 describe('every file', () => {
@@ -241,7 +253,7 @@ describe('every file', () => {
     /^regions\/[^/]+$/.test(path) && /\baccountsName: ['"`]/.test(text);
   const files = sources.filter((file) => !isEnvironment(file));
 
-  test('opens with a sentence on what it holds', () => {
+  test('starts with a doc comment', () => {
     const silent = files.filter(({ text }) => !/^(#!.*\n)?\/\*\*\s+(\* )?\S/.test(text)).map(({ path }) => path);
     expect(silent).toEqual([]);
   });
@@ -251,7 +263,7 @@ describe('every file', () => {
     expect(long.map(({ path }) => path)).toEqual([]);
   });
 
-  test('exports nothing that nobody imports', () => {
+  test('has no unused exports', () => {
     const importersOf = Map.groupBy(
       sources.flatMap(({ path, imports, text }) => imports.map((imported) => ({ imported, path, text }))),
       ({ imported }) => imported,
@@ -270,7 +282,7 @@ describe('every file', () => {
   });
 });
 
-function roomOf(path: string): string {
+function moduleOf(path: string): string {
   const matches = Object.keys(MAY_IMPORT).filter((name) => isWithin(path, `app/${name}`));
   return matches.sort().at(-1) ?? dirname(path);
 }
@@ -280,7 +292,7 @@ function isWithin(file: string, allowed: string): boolean {
   return file === allowed || file.startsWith(`${allowed}/`);
 }
 
-/** A table of cases may run longer than code. */
+/** Test files are exempt from the line limit. */
 function isSuite(path: string): boolean {
   return path.startsWith('test/');
 }
