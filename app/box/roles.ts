@@ -3,6 +3,7 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { localUrlHost } from '../platform/addresses.ts';
+import { DAY_MS } from '../platform/durations.ts';
 import { type BuiltInStorage, storageHostOf, storageNodeOf, storageQuotaOf } from './built-in-storage.ts';
 import type { CassandraConnection } from './cassandra/cluster.ts';
 import type { BoxCertificate } from './certificate.ts';
@@ -12,7 +13,6 @@ import { LOOPBACK, listenHostOf, trustedProxyCount } from './listening.ts';
 import { hasMailSink, mailSinkSettings, mailTransportSettings } from './mail-settings.ts';
 import { optional } from './optional.ts';
 
-const DAY_MS = 86_400_000;
 /** Initial user capacity of the storage service in production. Change it with `picl-idp nodes update`. */
 const STORAGE_USERS_MAX = 100;
 /** Ensures that clients get an error within two seconds if a downstream service hangs. */

@@ -4,12 +4,12 @@ import { createInterface } from 'node:readline';
 import { SYNC_SERVICE } from '../domain/assignments/services.ts';
 import { pendingSecrets, signingSecretSchema } from '../domain/assignments/signing-secret.ts';
 import type { Child } from '../platform/child.ts';
+import { MINUTE_MS } from '../platform/durations.ts';
 import type { Log } from '../platform/log.ts';
 import { readJsonSecret } from '../platform/secrets.ts';
 import { startPeriodicJob } from './periodic-job.ts';
 import { forkRole } from './role-process.ts';
 
-const MINUTE_MS = 60_000;
 const PURGE_EVERY_MS = 24 * 60 * MINUTE_MS;
 /** Delayed because the box is busy at startup. */
 const PURGE_FIRST_MS = 10 * MINUTE_MS;

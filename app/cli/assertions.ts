@@ -2,9 +2,9 @@
 
 import { Command, Option } from 'commander';
 import { FLAWS, type Flaw } from '../loadtest/flaws.ts';
+import { HOUR_MS } from '../platform/durations.ts';
 import { integerUpTo, originOf } from './options.ts';
 
-const HOUR_MS = 3_600_000;
 const COUNT_MAX = 1_000_000;
 const HOURS_MAX = 8760;
 

@@ -1,8 +1,7 @@
 /** An in-memory token bucket rate limiter with a bounded number of keys. */
 
 import { LRUCache } from 'lru-cache';
-
-const MINUTE_MS = 60_000;
+import { MINUTE_MS } from './durations.ts';
 
 export interface RateLimit {
   /** Takes one token. @returns 0 if the call is allowed, otherwise the seconds to wait. */

@@ -11,9 +11,9 @@ import {
   secretReference,
   withRole,
 } from '../platform/config.ts';
+import { DAY_MS } from '../platform/durations.ts';
 
 const CONTACT_POINTS_MAX = 12;
-const DAY_MS = 86_400_000;
 
 /** Webheads reject idle sessions and dbwriters delete them, so both roles share this setting and its default. */
 export const sessionIdleMs = integerFrom(1000, 366 * DAY_MS)

@@ -3,12 +3,11 @@
 import type { PlannedNode } from '../../app/cassandra/admin/cluster-plan.ts';
 import type { CqlSession } from '../../app/cassandra/admin/cql-session.ts';
 import { HINT_WINDOW_MS } from '../../app/cassandra/node/configuration/description.ts';
+import { HOUR_MS } from '../../app/platform/durations.ts';
 import { HINTS_HOURS, silentNodes } from '../cassandra/cluster/alive.ts';
 import { type ClusterTarget, initCommand } from '../cassandra/cluster/target.ts';
 import { systemClock } from '../this-process.ts';
 import type { Finding } from './finding.ts';
-
-const HOUR_MS = 3_600_000;
 
 export async function checkNodeHeartbeats(session: CqlSession, target: ClusterTarget): Promise<Finding> {
   const { nodes } = target.plan;

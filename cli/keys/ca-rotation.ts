@@ -12,6 +12,7 @@ import { nodeSecretSchema } from '../../app/cassandra/node/configuration/node-se
 import type { UsedCertificates } from '../../app/cassandra/node/health/certificates.ts';
 import { createCa } from '../../app/cli/keys/certificates.ts';
 import { createLogCa } from '../../app/cli/keys/log-certificates.ts';
+import { HOUR_MS } from '../../app/platform/durations.ts';
 import { logCertificateSchema } from '../../app/platform/log-certificate.ts';
 import { type CaSecret, caSecretSchema, isCaSecret, trustedPem } from './ca-secret.ts';
 import { hasCertificates } from './certificates.ts';
@@ -43,7 +44,6 @@ export interface CaRotationDeps {
 
 /** Log routers reload their certificate within hours, and log agents within a day. */
 const LOG_CERTIFICATE_RELOAD_MS = 25 * 3_600_000;
-const HOUR_MS = 3_600_000;
 
 /** Reads all CA secrets: Cassandra's `nodes` and `clients`, and `log-authority`. */
 export async function readAuthorities({

@@ -2,11 +2,10 @@
 
 import { X509Certificate } from 'node:crypto';
 import { nodeSecretSchema } from '../../app/cassandra/node/configuration/node-secret.ts';
+import { DAY_MS } from '../../app/platform/durations.ts';
 import { logCertificateSchema } from '../../app/platform/log-certificate.ts';
 import type { DeclaredSecret } from './declared-secrets.ts';
 import type { SecretStore } from './secret-store.ts';
-
-const DAY_MS = 86_400_000;
 
 export interface CertificateValidity {
   /** The earliest `notBefore` (`since`) and earliest `notAfter` (`until`) of a secret's certificates, in epoch ms. */

@@ -4,6 +4,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { expect } from '@jest/globals';
 import { makeBackedAssertion, makeBrowserIdKeyPair } from '../../app/client/browserid.ts';
 import { type AccountsClient, createAccountsClient } from '../../app/client/client.ts';
+import { HOUR_MS } from '../../app/platform/durations.ts';
 import { lastMailOf } from '../../tools/prove/services/mailbox.ts';
 import type { Services } from './services.ts';
 import {
@@ -15,7 +16,6 @@ import {
   requestOauthToken,
 } from './users.ts';
 
-const HOUR_MS = 3_600_000;
 const SYNC = '/1.0/sync/1.5';
 const ERRNO = { unknownAccount: 102, wrongPassword: 103, invalidToken: 110 };
 

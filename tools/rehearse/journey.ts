@@ -10,11 +10,10 @@ import { type BrowserIdKeyPair, makeBackedAssertion, makeBrowserIdKeyPair } from
 import { type AccountsClient, createAccountsClient } from '../../app/client/client.ts';
 import { deriveSyncKey } from '../../app/client/scoped-keys.ts';
 import { SYNC_SCOPE } from '../../app/domain/oauth/scopes.ts';
+import { HOUR_MS, MINUTE_MS } from '../../app/platform/durations.ts';
 import { lastMailOf } from '../prove/services/mailbox.ts';
 
 const FIREFOX = '5882386c6d801776';
-const HOUR_MS = 3_600_000;
-const MINUTE_MS = 60_000;
 const TOKEN_TRIES_MAX = 4;
 const TOKEN_PAUSE_MS = 3000;
 

@@ -2,6 +2,7 @@
 
 import { signingSecretOf } from '../../domain/assignments/node-secrets.ts';
 import type { SigningSecret } from '../../domain/assignments/signing-secret.ts';
+import { DAY_MS } from '../../platform/durations.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../options.ts';
@@ -15,7 +16,6 @@ interface PurgeOptions extends ServiceOptions {
   readonly dryRun: boolean;
 }
 
-const DAY_MS = 86_400_000;
 const PAGE_SIZE = 20;
 const REQUEST_TIMEOUT_MS = 60_000;
 /** A node is skipped after this many consecutive failures, because it is down or has the wrong secret. */

@@ -3,13 +3,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { datedSecrets, secretsLine } from '../../domain/assignments/node-secrets.ts';
 import { pendingSecrets, withNewNodeSecret } from '../../domain/assignments/signing-secret.ts';
+import { HOUR_MS } from '../../platform/durations.ts';
 import { withDbwriters } from '../dbwriter-target.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output, progressLine } from '../options.ts';
 import { printOutcome, type ServiceOptions } from './outcomes.ts';
 import { tryActivateSecret } from './rotation.ts';
 import { changeNodeSecrets, readSigningSecret } from './signing-secret-store.ts';
 
-const HOUR_MS = 3_600_000;
 const POLL_INTERVAL_MS = 2000;
 /** Longer than the hour after which a box activates the new secret of an unreachable node. */
 const WAIT_TIMEOUT_MS = 1.1 * HOUR_MS;

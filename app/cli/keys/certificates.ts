@@ -5,10 +5,10 @@
 
 import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
+import { DAY_MS } from '../../platform/durations.ts';
 import { loadX509 } from './x509.ts';
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
-const DAY_MS = 86_400_000;
 /** Longer than a cluster's expected life, because replacing a CA needs a separate rotation procedure. */
 const CA_VALIDITY_DAYS = 7300;
 const NODE_VALIDITY_DAYS = 730;

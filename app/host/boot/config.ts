@@ -2,8 +2,7 @@
 
 import * as z from 'zod';
 import { absolutePath, type Environment, integerFrom, readConfig, text } from '../../platform/config.ts';
-
-const HOUR_MS = 3_600_000;
+import { HOUR_MS } from '../../platform/durations.ts';
 
 /** An EC2 tag that identifies one resource of its type in a zone. */
 export const tag = text('a tag as KEY=VALUE, each of letters, digits and _.:/@-', (value) =>

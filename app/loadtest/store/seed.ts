@@ -6,13 +6,12 @@ import { xorBytes } from '../../domain/accounts/key-bundle.ts';
 import { type SealingKeyring, sealHawkKey, storedTokenId } from '../../domain/accounts/sealing.ts';
 import { deriveToken } from '../../domain/accounts/tokens.ts';
 import { stretchPassword } from '../../domain/accounts/verifier.ts';
+import { DAY_MS, MINUTE_MS } from '../../platform/durations.ts';
 import { makeCode, sealSecrets } from '../../services/dbwriter/commands/account-secrets.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
 import type { DeviceWithSession, SealedAccountRecord } from '../../storage/records.ts';
 import type { SeededAccounts } from '../seeded-accounts.ts';
 
-const MINUTE_MS = 60_000;
-const DAY_MS = 86_400_000;
 /** Accounts are created in the year before this date. It is fixed, so that a repeated write has the same keys and generation. */
 const CREATED_BEFORE = Date.UTC(2025, 0, 1);
 /** A device polls every 12 minutes and its last use is written hourly, so one request in six finds that write due. */

@@ -22,9 +22,8 @@ import {
   serviceSettings,
   sesConfigurationSet,
 } from '../../platform/config.ts';
+import { DAY_MS } from '../../platform/durations.ts';
 import { checkStore, sessionIdleMs, storeSettings } from '../../storage/settings.ts';
-
-const DAY_MS = 86_400_000;
 
 /** The CDK app renders settings from this schema, so a template cannot omit a setting or add an unknown one. */
 export const DBWRITER_SETTINGS = z

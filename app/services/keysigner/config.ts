@@ -13,8 +13,8 @@ import {
   secretReference,
   serviceSettings,
 } from '../../platform/config.ts';
+import { DAY_MS } from '../../platform/durations.ts';
 
-const DAY_MS = 86_400_000;
 const KMS_KEYS_MAX = 4;
 
 const kmsKeyIds = z

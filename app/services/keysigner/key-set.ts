@@ -6,8 +6,8 @@
 import { generateKeyPair, randomBytes } from 'node:crypto';
 import { promisify } from 'node:util';
 import * as z from 'zod';
+import { HOUR_MS } from '../../platform/durations.ts';
 
-const HOUR_MS = 3_600_000;
 /** Relying services cache support documents for less than this. */
 export const PUBLISHED_BEFORE_SIGNING_MS = 24 * HOUR_MS;
 /**

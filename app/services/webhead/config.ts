@@ -20,10 +20,8 @@ import {
   secretReference,
   serviceSettings,
 } from '../../platform/config.ts';
+import { DAY_MS, HOUR_MS } from '../../platform/durations.ts';
 import { checkStore, sessionIdleMs, storeSettings } from '../../storage/settings.ts';
-
-const HOUR_MS = 3_600_000;
-const DAY_MS = 24 * HOUR_MS;
 
 /** The CDK app renders settings from this schema, so a template cannot omit a setting or add an unknown one. */
 export const WEBHEAD_SETTINGS = z

@@ -4,6 +4,7 @@
  */
 
 import { randomBytes } from 'node:crypto';
+import { HOUR_MS } from '../../platform/durations.ts';
 import { StoreUnavailable } from '../errors.ts';
 import type { AccountEvent, StoredAccountEvent } from '../records.ts';
 import type { CassandraClient, Row } from './client.ts';
@@ -33,7 +34,6 @@ export interface EventFeed {
   after(cursor: string | undefined, limit: number): Promise<readonly StoredAccountEvent[]>;
 }
 
-const HOUR_MS = 3_600_000;
 const MS_DIGITS = 15;
 const COUNT_DIGITS = 6;
 /**

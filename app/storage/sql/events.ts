@@ -4,6 +4,7 @@
  */
 
 import type { Transaction } from 'kysely';
+import { HOUR_MS } from '../../platform/durations.ts';
 import type { AccountStore } from '../ports.ts';
 import type { AccountEvent, StoredAccountEvent } from '../records.ts';
 import { revokeServiceCredentials } from '../revoke-credentials.ts';
@@ -11,7 +12,6 @@ import { credentialOperationsIn } from './assignments/user-operations.ts';
 import type { Database, Tables } from './schema.ts';
 import type { SqlStoreContext } from './store.ts';
 
-const HOUR_MS = 3_600_000;
 const MS_DIGITS = 15;
 const COUNT_DIGITS = 6;
 

@@ -2,13 +2,11 @@
 
 import { DEVICE_COMMAND_LIFETIME_MS, MAIL_LIFETIME_MS, TOKEN_LIFETIME_MS } from '../../domain/accounts/lifetimes.ts';
 import { MARKED_CODE_PATTERN, UNVERIFIED_LIFETIME_MS } from '../../domain/accounts/sign-up-marks.ts';
+import { HOUR_MS, MINUTE_MS } from '../../platform/durations.ts';
 import type { PruneOptions } from '../ports.ts';
 import type { OneTimeTokenKind } from '../records.ts';
 import { softDeleteAccount } from './account-operations.ts';
 import type { Database } from './schema.ts';
-
-const MINUTE_MS = 60_000;
-const HOUR_MS = 3_600_000;
 
 interface Removal {
   readonly region: string;

@@ -11,9 +11,9 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { SMTPServer } from 'smtp-server';
 import { buildCaBundle, openCertificate } from '../../../app/box/certificate.ts';
 import { forkRole } from '../../../app/box/role-process.ts';
+import { DAY_MS } from '../../../app/platform/durations.ts';
 
 const NOW = Date.UTC(2026, 0, 1);
-const DAY_MS = 86_400_000;
 
 let folder: string;
 beforeEach(() => {

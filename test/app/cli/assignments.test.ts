@@ -11,6 +11,7 @@ import {
   pendingSecrets,
   withNewNodeSecret,
 } from '../../../app/domain/assignments/signing-secret.ts';
+import { HOUR_MS } from '../../../app/platform/durations.ts';
 import { listeningPort } from '../../../app/platform/http-server.ts';
 import { writeSecretFile } from '../../../app/platform/secret-file.ts';
 import { createNodeCommands } from '../../../app/services/dbwriter/assignments/nodes.ts';
@@ -20,7 +21,6 @@ import { type StorageNode, startStorageNode } from '../../support/storage-node.t
 import { SILENT } from '../../support/store-fixture.ts';
 import { openEmbedded, temporaryFile } from '../storage/sql/temporary.ts';
 
-const HOUR_MS = 3_600_000;
 /** The dbwriter's configured URL. Connections go to another port through `contact`. */
 const URL = 'http://127.0.0.1:1';
 const PAIR = { current: { id: 'operator-1', key: 'ef'.repeat(32) } };

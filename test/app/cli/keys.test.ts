@@ -5,11 +5,11 @@ import { chmod, readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { DAY_MS } from '../../../app/platform/durations.ts';
 import { keySetSchema } from '../../../app/services/keysigner/key-set.ts';
 import { type TemporaryFile, temporaryFile } from '../storage/sql/temporary.ts';
 
 const run = promisify(execFile);
-const DAY_MS = 86_400_000;
 const KID = expect.stringMatching(/^\d{4}-\d{2}-\d{2}-[0-9a-f]{8}$/);
 let temporary: TemporaryFile;
 let file = '';

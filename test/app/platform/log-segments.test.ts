@@ -5,11 +5,11 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { DAY_MS } from '../../../app/platform/durations.ts';
 import { createLogger } from '../../../app/platform/log.ts';
 import { createSegmentWriter } from '../../../app/platform/log-segments.ts';
 
 const START = Date.UTC(2026, 11, 22, 10, 15, 0, 123);
-const DAY_MS = 86_400_000;
 
 let folder: string;
 beforeEach(() => {

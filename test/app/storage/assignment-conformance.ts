@@ -2,6 +2,7 @@
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { RETIRED_GENERATION, type UserClaims } from '../../../app/domain/assignments/decide-user.ts';
+import { HOUR_MS } from '../../../app/platform/durations.ts';
 import type { Assignment, AssignmentStore, ServiceUser } from '../../../app/storage/assignment-ports.ts';
 import { countOutcomes, racing } from './store-conformance.ts';
 import { type SuiteOptions, sequentialTest } from './suite.ts';
@@ -13,7 +14,6 @@ interface OpenedAssignments {
 
 const SERVICE = 'sync-1.5';
 const REQUESTER = { clientAddress: '192.0.2.1' };
-const HOUR_MS = 3_600_000;
 
 let count = 0;
 

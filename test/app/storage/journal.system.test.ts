@@ -4,13 +4,13 @@ import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { DAY_MS } from '../../../app/platform/durations.ts';
 import { entriesOf, type JournalEntry } from '../../../app/storage/journal/entries.ts';
 import { openJournal } from '../../../app/storage/journal/journal.ts';
 import { findStaleJournals, readSummary } from '../../../cli/cassandra/ring/restore/journals.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
 
 const uid = 'ab'.repeat(16);
-const DAY_MS = 86_400_000;
 const GROUPS = 'arn:aws:logs:us-west-2:123456789012:log-group:';
 const folder = mkdtempSync(join(tmpdir(), 'picl-idp-journal-'));
 

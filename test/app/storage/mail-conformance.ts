@@ -1,12 +1,12 @@
 /** Conformance suite for the email queue. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { MINUTE_MS } from '../../../app/platform/durations.ts';
 import { type MailStore, minuteOf, type QueuedMail } from '../../../app/storage/mail-ports.ts';
 import type { AccountStore } from '../../../app/storage/ports.ts';
 import { CREATED_AT, freshRecords, hexOf } from './records.ts';
 import type { OpenedStore } from './store-conformance.ts';
 
-const MINUTE_MS = 60_000;
 const MANY = { waitingMax: 1000 };
 
 export function describeMailOperations(name: string, open: () => Promise<OpenedStore>): void {

@@ -1,6 +1,7 @@
 /** Store-level conformance suite for sessions, one-time tokens, devices, rate limits and events. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { HOUR_MS } from '../../../app/platform/durations.ts';
 import { liveOneTimeToken, liveSession } from '../../../app/storage/live-tokens.ts';
 import { type AccountStore, DEVICES_MAX, SESSIONS_MAX } from '../../../app/storage/ports.ts';
 import type { SealedAccountRecord } from '../../../app/storage/records.ts';
@@ -18,8 +19,6 @@ import {
 } from './records.ts';
 import { countOutcomes, type OpenedStore, RACERS, racing } from './store-conformance.ts';
 import { type SuiteOptions, sequentialTest } from './suite.ts';
-
-const HOUR_MS = 3_600_000;
 
 export function describeTokenOperations(
   name: string,

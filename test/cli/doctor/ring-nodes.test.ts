@@ -2,10 +2,10 @@
 
 import { expect, test } from '@jest/globals';
 import type { ClusterPlan, PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
+import { HOUR_MS } from '../../../app/platform/durations.ts';
 import { downNodesFinding } from '../../../cli/doctor/ring-nodes.ts';
 import { stubNodeHosts } from '../../support/cli/stub-node-hosts.ts';
 
-const HOUR_MS = 3_600_000;
 const node = (number: number, dataCentre: string): PlannedNode => ({
   name: `ring-${number}`,
   dataCentre,

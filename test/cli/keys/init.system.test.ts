@@ -10,6 +10,7 @@ import {
   SecretsManagerClient,
 } from '@aws-sdk/client-secrets-manager';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
+import { DAY_MS } from '../../../app/platform/durations.ts';
 import { keySetSchema } from '../../../app/services/keysigner/key-set.ts';
 import { type DeclaredSecret, declaredSecrets } from '../../../cli/keys/declared-secrets.ts';
 import { initKeys } from '../../../cli/keys/init.ts';
@@ -23,7 +24,6 @@ const ACCOUNT = '333333333333';
 const PRIMARY = 'us-east-1';
 const OTHER = 'us-west-2';
 const TEST_TIMEOUT_MS = 60_000;
-const DAY_MS = 86_400_000;
 
 const HEX_KEY = expect.stringMatching(/^[0-9a-f]{64}$/);
 

@@ -13,6 +13,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import * as z from 'zod';
 import { createNodeCertificate } from '../../../app/cli/keys/certificates.ts';
 import { createLogCertificate } from '../../../app/cli/keys/log-certificates.ts';
+import { DAY_MS } from '../../../app/platform/durations.ts';
 import { certificatesCheck } from '../../../cli/doctor/certificates.ts';
 import { declaredSecrets } from '../../../cli/keys/declared-secrets.ts';
 import { initKeys } from '../../../cli/keys/init.ts';
@@ -26,7 +27,6 @@ import { captureCommand } from '../../support/cli/picl-idp.ts';
 import { DEV } from '../../support/construct-stack.ts';
 
 const TEST_TIMEOUT_MS = 60_000;
-const DAY_MS = 86_400_000;
 const WITH_CERTIFICATES = [
   ...['authority log-authority', 'certificate log-router', 'authority ring-authority/nodes'],
   ...['authority ring-authority/clients', 'certificate log-agent', 'certificate ring-node/ring-1'],

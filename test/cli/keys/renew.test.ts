@@ -10,6 +10,7 @@ import type { CqlSession, OpenCqlSession } from '../../../app/cassandra/admin/cq
 import { type RingRole, ringLoginOf, ringLoginSchema } from '../../../app/cassandra/admin/logins.ts';
 import { nodeSecretSchema } from '../../../app/cassandra/node/configuration/node-secret.ts';
 import { createNodeCertificate } from '../../../app/cli/keys/certificates.ts';
+import { DAY_MS } from '../../../app/platform/durations.ts';
 import { caSecretSchema } from '../../../cli/keys/ca-secret.ts';
 import type { DeclaredSecret } from '../../../cli/keys/declared-secrets.ts';
 import { openFileStore } from '../../../cli/keys/file-store.ts';
@@ -19,7 +20,6 @@ import type { SecretStore } from '../../../cli/keys/secret-store.ts';
 import { clusterSecrets } from '../../../cli/keys/target.ts';
 import { createClusterSecrets } from '../../../tools/prove/cluster/secrets.ts';
 
-const DAY_MS = 86_400_000;
 const NODES = [
   { name: 'ring-1', address: '198.18.1.1' },
   { name: 'ring-2', address: '198.18.2.1' },

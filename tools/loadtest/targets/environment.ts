@@ -2,6 +2,7 @@
 
 import { addNode } from '../../../app/cli/assignments/nodes.ts';
 import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
+import { HOUR_MS } from '../../../app/platform/durations.ts';
 import { requireAccount } from '../../../cli/account.ts';
 import { openPortSession } from '../../../cli/port-session.ts';
 import { accountsUrl, internalName, secretReference, tokensUrl } from '../../../lib/names.ts';
@@ -27,7 +28,6 @@ const SEED_SECONDS_PER_ACCOUNT_EXPECTED = 0.002;
 const BOOT_MS_MAX = 300_000;
 /** The deletion is retried for this long after its hour. */
 const DELETION_HOURS = 6;
-const HOUR_MS = 3_600_000;
 
 type NetworkFault = { readonly command: 'cut' | 'heal' } | { readonly command: 'lose'; readonly place: string };
 

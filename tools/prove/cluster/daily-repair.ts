@@ -8,9 +8,9 @@ import { pino } from 'pino';
 import { createManagementClient } from '../../../app/cassandra/node/management/client.ts';
 import { readRecords } from '../../../app/cassandra/node/repair/records.ts';
 import { createRepairScheduler } from '../../../app/cassandra/node/repair/scheduler.ts';
+import { HOUR_MS } from '../../../app/platform/durations.ts';
 import type { TestNode } from './plan.ts';
 
-const HOUR_MS = 3_600_000;
 const REPAIR_TIMEOUT_MS = 120_000;
 const POLL_MS = 100;
 

@@ -3,6 +3,7 @@
 import type { AccountsClient, BrowserIdPublicKey } from '../../../app/client/client.ts';
 import { deriveTokenKeys } from '../../../app/client/onepw.ts';
 import { storedTokenId } from '../../../app/domain/accounts/sealing.ts';
+import { HOUR_MS } from '../../../app/platform/durations.ts';
 import { clientOf, observeRequest, type RequestResult, retryAccountRequest } from './client.ts';
 import { PASSWORD } from './fixtures.ts';
 import type { Services } from './services.ts';
@@ -14,7 +15,6 @@ const IN_FLIGHT_MAX = 50;
 /** Tolerated failure rate with all dependencies up. Seven Cassandra nodes overload a two-core host. */
 export const FAILED_SHARE_MAX = 0.005;
 const PUBLIC_KEY: BrowserIdPublicKey = { algorithm: 'RS', n: '1'.repeat(617), e: '65537' };
-const HOUR_MS = 3_600_000;
 /** The request mix, per ten requests. */
 const KINDS = [...Array<'poll'>(7).fill('poll'), ...Array<'login'>(2).fill('login'), 'sign'] as const;
 

@@ -2,6 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import type { AccountsClient, BrowserIdPublicKey } from '../../../app/client/client.ts';
+import { HOUR_MS } from '../../../app/platform/durations.ts';
 import type { AccountStore } from '../../../app/storage/ports.ts';
 import type { OperationName } from '../cases.ts';
 import { type MatrixFixtures, PASSWORD } from './fixtures.ts';
@@ -21,7 +22,6 @@ type OperationRequest = (deps: RequestDeps) => Promise<unknown>;
 
 /** A dummy key of realistic length. */
 const PUBLIC_KEY: BrowserIdPublicKey = { algorithm: 'RS', n: '1'.repeat(617), e: '65537' };
-const HOUR_MS = 3_600_000;
 const TOKEN_BYTES = 32;
 const UID_BYTES = 16;
 const CODE_BYTES = 16;

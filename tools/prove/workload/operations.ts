@@ -3,6 +3,7 @@
  */
 
 import { FORGOT_CODE_TRIES } from '../../../app/domain/accounts/lifetimes.ts';
+import { DAY_MS } from '../../../app/platform/durations.ts';
 import { liveOneTimeToken, liveSession } from '../../../app/storage/live-tokens.ts';
 import type { Requester } from '../../../app/storage/ports.ts';
 import type {
@@ -31,7 +32,6 @@ import type { Testbed, TestbedRegion } from './testbed.ts';
 const UID_BYTES = 16;
 const ID_BYTES = 32;
 const SEALED_KEY_BYTES = 48;
-const DAY_MS = 86_400_000;
 /** Shorter than the lifetime of every kind of one-time token. */
 const TOKEN_LIFE_MS = 14 * 60_000;
 

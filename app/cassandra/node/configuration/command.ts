@@ -4,6 +4,7 @@
  */
 
 import { Command } from 'commander';
+import { HOUR_MS } from '../../../platform/durations.ts';
 import type { Log } from '../../../platform/log.ts';
 import { type RingNodeConfig, readRingNodeConfig } from '../config.ts';
 import { createManagementClient, type ManagementClient, ManagementError, managementUrl } from '../management/client.ts';
@@ -25,7 +26,6 @@ import type { RenderedFile } from './render.ts';
 import { RELOAD_MS_MAX, reloadCertificates, runningDifferences, setRunning } from './running.ts';
 import { validateVolume } from './volume.ts';
 
-const HOUR_MS = 3_600_000;
 /** Exit code when there are differences, as in `diff`. */
 const EXIT_DIFFERENT = 1;
 

@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, readdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
+import { DAY_MS } from '../../../platform/durations.ts';
 import type { RingNodeConfig } from '../config.ts';
 import { readFileIfExists, writeConfiguration } from './files.ts';
 import { readJoinMode, streamsFirst } from './joining.ts';
@@ -14,7 +15,6 @@ import { awaitsRestore } from './restored.ts';
  * grace period of ten days. One day is reserved for repairing the node.
  */
 export const MAX_DOWNTIME_DAYS = 9;
-const DAY_MS = 86_400_000;
 /** Normal clock skew is milliseconds. With a clock this far behind, new writes would lose to stored ones. */
 const MAX_CLOCK_LAG_MS = 3_600_000;
 

@@ -4,10 +4,9 @@ import type { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { DAY_MS } from '../../../platform/durations.ts';
 import { certificatesOf } from '../configuration/node-secret.ts';
 import { PEM_FILES } from '../configuration/settings.ts';
-
-const DAY_MS = 86_400_000;
 
 const usedCertificate = z.object({
   /** Expiry time, in ISO 8601. */

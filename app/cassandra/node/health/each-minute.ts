@@ -1,6 +1,6 @@
 /** Runs a periodic task without overlapping runs. */
 
-const MINUTE_MS = 60_000;
+import { MINUTE_MS } from '../../../platform/durations.ts';
 
 interface EachMinuteOptions {
   /** @default 60,000 */

@@ -5,10 +5,10 @@
 
 import { join } from 'node:path';
 import * as z from 'zod';
+import { DAY_MS } from '../../../platform/durations.ts';
 import { readFileIfExists, writeConfiguration } from '../configuration/files.ts';
 
 const FILE = 'repairs.json';
-const DAY_MS = 86_400_000;
 /**
  * Maximum full days without a repair. Beyond it, two consecutive rounds have failed, and tombstones expire in three
  * days.

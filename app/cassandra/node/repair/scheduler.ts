@@ -3,6 +3,7 @@
  * include.
  */
 
+import { DAY_MS } from '../../../platform/durations.ts';
 import type { Log } from '../../../platform/log.ts';
 import { type ManagementClient, ManagementError } from '../management/client.ts';
 import { membersAndKeyspaces, repairStatusRequest, scheduledRound, startRepairRequest } from './jmx-requests.ts';
@@ -14,7 +15,6 @@ import { readRecords, record } from './records.ts';
  * ten days.
  */
 const PAXOS_KEYSPACE = 'picl_claims';
-const DAY_MS = 86_400_000;
 const RETRY_MS = 600_000;
 
 interface SchedulerDeps {

@@ -1,11 +1,9 @@
 /** Rate limit rules, and the pure functions that update their fixed-window counters. */
 
 import type { Mail } from '../../../mail/mail.ts';
+import { HOUR_MS, MINUTE_MS } from '../../../platform/durations.ts';
 import type { LimitedAction } from '../../../storage/commands/limit-commands.ts';
 import type { LimitRecord } from '../../../storage/records.ts';
-
-const MINUTE_MS = 60_000;
-const HOUR_MS = 60 * MINUTE_MS;
 
 export interface LimitRule {
   /** The number of hits allowed per window. */

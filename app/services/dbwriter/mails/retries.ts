@@ -5,13 +5,13 @@
 
 import { randomUUID } from 'node:crypto';
 import { MAIL_LIFETIME_MS } from '../../../domain/accounts/lifetimes.ts';
+import { MINUTE_MS } from '../../../platform/durations.ts';
 import type { Log } from '../../../platform/log.ts';
 import { StoreUnavailable } from '../../../storage/errors.ts';
 import type { AccountStore } from '../../../storage/ports.ts';
 import { startPeriodicTask } from '../periodic-task.ts';
 import type { MailQueue } from './queue.ts';
 
-const MINUTE_MS = 60_000;
 /**
  * Ages at which an email is retried, in minutes. They double, so an email is delayed by at most twice the length of the
  * outage.

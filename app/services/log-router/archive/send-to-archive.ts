@@ -2,13 +2,13 @@
 
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
+import { HOUR_MS } from '../../../platform/durations.ts';
 import { createLogThrottle, type Log } from '../../../platform/log.ts';
 import { toLogDocument } from '../documents.ts';
 import type { QueuedFrame, QueueReader } from '../queue/reader.ts';
 import { createObjectWriter, type ObjectWriter } from './object-file.ts';
 import type { Bucket } from './store-object.ts';
 
-const HOUR_MS = 3_600_000;
 const READ_BYTES = 2 ** 20;
 /** Maximum uncompressed size of an object. Its frames stay in the queue until it is uploaded. */
 export const OBJECT_BYTES_MAX = 64_000_000;

@@ -1,9 +1,9 @@
 /** Extracts the metrics that alarms use from log lines, and aggregates them for CloudWatch. */
 
 import type { MetricDatum } from '@aws-sdk/client-cloudwatch';
+import { MINUTE_MS } from '../../../platform/durations.ts';
 import type { LineDocument } from '../documents.ts';
 
-const MINUTE_MS = 60_000;
 /** CloudWatch rejects data points that are about two weeks old. */
 const AGE_MS_MAX = 13 * 86_400_000;
 /**

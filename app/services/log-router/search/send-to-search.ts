@@ -1,6 +1,7 @@
 /** The queue consumer that indexes log lines in OpenSearch. */
 
 import { setTimeout as wait } from 'node:timers/promises';
+import { DAY_MS } from '../../../platform/durations.ts';
 import { createLogThrottle, type Log } from '../../../platform/log.ts';
 import { toLogDocument } from '../documents.ts';
 import type { QueuedFrame, QueueReader } from '../queue/reader.ts';
@@ -16,7 +17,6 @@ const LINGER_MS = 250;
 /** Poll interval for the index template. Nothing is sent until it exists. */
 const TEMPLATE_EVERY_MS = 5000;
 const LOG_EVERY_MS = 60_000;
-const DAY_MS = 86_400_000;
 
 interface SearchSenderOptions {
   readonly reader: QueueReader;

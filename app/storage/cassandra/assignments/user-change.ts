@@ -3,6 +3,7 @@
  * orphaned.
  */
 
+import { DAY_MS } from '../../../platform/durations.ts';
 import type { ServiceUser } from '../../assignment-ports.ts';
 import { StoreUnavailable } from '../../errors.ts';
 import { type StoreContext, swapRow } from '../operation.ts';
@@ -13,7 +14,6 @@ import { ASSIGNMENT_STATEMENTS } from './statements.ts';
 
 const { readAssignment: read, createAssignment: create, changeAssignment: change } = ASSIGNMENT_STATEMENTS;
 
-const DAY_MS = 86_400_000;
 const MS_DIGITS = 15;
 const BUCKETS = 64;
 /** Maximum attempts when concurrent writers win the race. */

@@ -1,6 +1,7 @@
 /** Checks the regions' journals for gaps, and appends the last events that dbwriters had not yet written. */
 
 import { explain } from '../../../../app/cli/explain.ts';
+import { DAY_MS } from '../../../../app/platform/durations.ts';
 import type { CassandraClient } from '../../../../app/storage/cassandra/client.ts';
 import { textOf } from '../../../../app/storage/cassandra/columns.ts';
 import { createEventFeed, cursorAt } from '../../../../app/storage/cassandra/events.ts';
@@ -12,7 +13,6 @@ import type { ClusterTarget } from '../../cluster/target.ts';
 import type { NodeProblem } from '../status/needs.ts';
 import { withStore } from './operator-store.ts';
 
-const DAY_MS = 86_400_000;
 /** Dbwriters write a heartbeat every five minutes. */
 const STALE_AFTER_MS = 3_600_000;
 /** Dbwriters can fill a gap from the event feed, which retains a month. */

@@ -6,6 +6,7 @@
 import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import { ClusterRefused } from '../../../../app/cassandra/admin/gate.ts';
 import { MAX_DOWNTIME_DAYS } from '../../../../app/cassandra/node/configuration/volume.ts';
+import { DAY_MS } from '../../../../app/platform/durations.ts';
 import type { Backup } from '../../cluster/target.ts';
 import type { OperationContext } from '../operation.ts';
 import { repairAll, repairNode } from '../repair/steps.ts';
@@ -17,7 +18,6 @@ import { awaitStep } from '../steps.ts';
 import { describeUnhealthy, statusAtStart } from '../survey.ts';
 import { isAtStage, prepareVolumes, readRestoreState, refuseHalfRestored, switchVolume } from './volumes.ts';
 
-const DAY_MS = 86_400_000;
 const ALTERNATIVES = 'choose a newer backup, or use picl-idp ring replace --new-volume, which needs none';
 
 /**

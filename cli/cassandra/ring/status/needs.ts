@@ -1,6 +1,7 @@
 /** Finds the node problems that need an operator, each with the command or runbook entry that fixes it. */
 
 import { REPAIR_DAYS_MAX } from '../../../../app/cassandra/node/repair/records.ts';
+import { HOUR_MS } from '../../../../app/platform/durations.ts';
 import { missedWritesOf } from '../repair/missed-writes.ts';
 import type { NodeReport } from '../survey.ts';
 
@@ -16,7 +17,6 @@ const GROW_AT_PERCENT = 70;
 const CERTIFICATE_DAYS_MIN = 60;
 /** Backups are daily, and one may take some hours. */
 export const BACKUP_HOURS_MAX = 36;
-const HOUR_MS = 3_600_000;
 
 export interface ReportedNode extends NodeReport {
   /** Time of the latest backup in ms, or null if there is none. Undefined for a node that is not backed up. */

@@ -1,6 +1,7 @@
 /** Formats the output of `picl-idp ring status`: a table of nodes, followed by their problems. */
 
 import type { ClusterPlan } from '../../../../app/cassandra/admin/cluster-plan.ts';
+import { HOUR_MS } from '../../../../app/platform/durations.ts';
 import { tableLines } from '../table-lines.ts';
 import type { NodeProblem, ReportedNode } from './needs.ts';
 
@@ -11,7 +12,6 @@ interface StatusData {
   readonly now: number;
 }
 
-const HOUR_MS = 3_600_000;
 const MIB = 1_048_576;
 const HEADINGS = [
   'node',

@@ -10,6 +10,7 @@ import { waitUntilSent } from '../../../../app/host/log-agent/flush.ts';
 import type { LogFolders } from '../../../../app/host/log-agent/folders.ts';
 import { readPositions } from '../../../../app/host/log-agent/positions.ts';
 import { restartStalledAgent } from '../../../../app/host/log-agent/stalled-agent.ts';
+import { DAY_MS, MINUTE_MS } from '../../../../app/platform/durations.ts';
 import type { Log } from '../../../../app/platform/log.ts';
 import { until } from '../../../support/until.ts';
 import { envelopeOf, type RelpServer } from './relp-server.ts';
@@ -27,8 +28,6 @@ import {
 
 /** Allows several agent restarts of up to ten seconds each on a busy host. */
 const TEST_TIMEOUT_MS = 300_000;
-const MINUTE_MS = 60_000;
-const DAY_MS = 86_400_000;
 
 let ca: TestCa;
 beforeAll(async () => {

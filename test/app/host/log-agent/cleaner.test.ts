@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { cleanLogs, segmentsToDelete } from '../../../../app/host/log-agent/cleaner.ts';
 import type { Segment } from '../../../../app/host/log-agent/segments.ts';
+import { HOUR_MS } from '../../../../app/platform/durations.ts';
 import type { Log } from '../../../../app/platform/log.ts';
 
-const HOUR_MS = 3_600_000;
 const MIB = 2 ** 20;
 const NOW = Date.UTC(2026, 11, 22, 10);
 /** A segment whose PID is above the kernel's maximum, so its writer counts as exited. */

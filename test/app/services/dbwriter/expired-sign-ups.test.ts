@@ -1,12 +1,12 @@
 /** Pruning deletes sign-ups that were not verified within 30 days, except those of releases without that limit. */
 
 import { describe, expect, test } from '@jest/globals';
+import { DAY_MS } from '../../../../app/platform/durations.ts';
 import { openCode } from '../../../../app/services/dbwriter/commands/account-secrets.ts';
 import { startLimitedService } from '../../../support/account-requests.ts';
 import { CONTEXT, TEST_KEYRING } from '../../../support/store-fixture.ts';
 import { STORES } from '../../../support/stores.ts';
 
-const DAY_MS = 86_400_000;
 const KEEP = { sessionIdleMs: 90 * DAY_MS, deadRowsRetentionMs: DAY_MS, eventsRetentionMs: DAY_MS, rowsMax: 100 };
 
 describe.each(STORES)('on $name', ({ open }) => {

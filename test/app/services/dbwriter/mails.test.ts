@@ -7,6 +7,7 @@ import { SMTPServer, type SMTPServerOptions } from 'smtp-server';
 import type { Mail } from '../../../../app/mail/mail.ts';
 import { openMailer } from '../../../../app/mail/mailer.ts';
 import { openSmtpTransport } from '../../../../app/mail/transport-smtp.ts';
+import { MINUTE_MS } from '../../../../app/platform/durations.ts';
 import { createLogger } from '../../../../app/platform/log.ts';
 import { withRequestId } from '../../../../app/platform/request-id.ts';
 import { createMailQueue, type MailQueue } from '../../../../app/services/dbwriter/mails/queue.ts';
@@ -27,7 +28,6 @@ import {
 import { backingOver, memoryCluster } from '../../storage/cassandra/test-store.ts';
 import { accountOf, freshRecords } from '../../storage/records.ts';
 
-const MINUTE_MS = 60_000;
 const SETTINGS = { contentUrl: 'https://a.example', syncUrl: 'https://a.example', sender: 'no-reply@a.example' };
 
 describe.each([

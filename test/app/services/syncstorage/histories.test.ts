@@ -2,6 +2,7 @@
 
 import { afterAll, expect, test } from '@jest/globals';
 import fc from 'fast-check';
+import { HOUR_MS } from '../../../../app/platform/durations.ts';
 import { parseTime, timeText } from '../../../../app/services/syncstorage/times.ts';
 import { CHANGES, type Change, createModel, DELETIONS, type Model, type Request } from './support/model.ts';
 import { openStorageService, type SendRequest, START, type StorageResponse } from './support/storage-service.ts';
@@ -12,7 +13,6 @@ const DEVICES = 3;
 /** Few collections and ids, so that devices often conflict. */
 const COLLECTIONS = ['bookmarks', 'tabs'] as const;
 const IDS = ['a', 'b', 'c'] as const;
-const HOUR_MS = 3_600_000;
 
 const service = openStorageService();
 afterAll(() => service.close());

@@ -5,6 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { Agent, MockAgent } from 'undici';
 import { createAssertionKey } from '../../../../app/loadtest/assertion-maker.ts';
+import { HOUR_MS } from '../../../../app/platform/durations.ts';
 import { createGuardedAgent } from '../../../../app/platform/guarded-agent.ts';
 import {
   createIssuers,
@@ -15,7 +16,6 @@ import { withFakeAbortTimeouts } from '../../../support/fake-timers.ts';
 import { until } from '../../../support/until.ts';
 
 const KEY = createAssertionKey().publicKey;
-const HOUR_MS = 3_600_000;
 
 const servers: Server[] = [];
 let agent: Agent;

@@ -11,6 +11,7 @@ import { createAccountsClient } from '../../../../app/client/client.ts';
 import { signingSecretSchema } from '../../../../app/domain/assignments/signing-secret.ts';
 import { SYNC_SCOPE } from '../../../../app/domain/oauth/scopes.ts';
 import { createAssertionKey, signClaims } from '../../../../app/loadtest/assertion-maker.ts';
+import { HOUR_MS } from '../../../../app/platform/durations.ts';
 import { readJsonSecret } from '../../../../app/platform/secrets.ts';
 import { startBox, type TestBox } from '../../../support/box.ts';
 import { callStorageNode, type StorageNode, startStorageNode } from '../../../support/storage-node.ts';
@@ -37,7 +38,6 @@ const PASSWORD = 'the first password';
 const NEW_PASSWORD = 'the second password';
 const FIREFOX = '5882386c6d801776';
 const STEP_MS = 60_000;
-const HOUR_MS = 3_600_000;
 
 let node: StorageNode;
 let box: TestBox;

@@ -10,12 +10,12 @@ import {
   withNewNodeSecret,
   withNodeSecret,
 } from '../../../../app/domain/assignments/signing-secret.ts';
+import { HOUR_MS } from '../../../../app/platform/durations.ts';
 import { createMinter, type Minter } from '../../../../app/services/tokenserver/minting.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
 
 const NODE = 'https://node1.example.org';
 const BIRTH = 1_700_000_000_000;
-const HOUR_MS = 3_600_000;
 const USER = {
   email: 'a@b',
   uid: 1,

@@ -1,6 +1,7 @@
 /** Whatever a stranger does, the owner of a mailbox can get in, and the stranger's password never opens a verified account. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { MINUTE_MS } from '../../../../app/platform/durations.ts';
 import { startLimitedService } from '../../../support/account-requests.ts';
 import { bearer } from '../../../support/bearer-fetch.ts';
 import { STORES } from '../../../support/stores.ts';
@@ -8,7 +9,6 @@ import { STORES } from '../../../support/stores.ts';
 const email = 'ana@example.org';
 const OWN = { email, authPW: 'ab'.repeat(32) };
 const STRANGERS = { email, authPW: 'cd'.repeat(32) };
-const MINUTE_MS = 60_000;
 
 describe.each(STORES)('on $name', ({ open }) => {
   let service: Awaited<ReturnType<typeof startLimitedService>>;

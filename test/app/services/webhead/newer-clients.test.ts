@@ -4,6 +4,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from '@jest/globals';
 import Fastify from 'fastify';
 import { deriveToken, type TokenKind } from '../../../../app/domain/accounts/tokens.ts';
+import { DAY_MS } from '../../../../app/platform/durations.ts';
 import { registerDiscovery } from '../../../../app/services/webhead/discovery.ts';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
 import { PREFIX_OF } from '../../../support/bearer-fetch.ts';
@@ -91,7 +92,6 @@ test('Thunderbird signs in, gets key data for its Sync scope and registers a dev
 
 describe('a device', () => {
   const LINUX = { 'user-agent': 'Mozilla/5.0 (X11; Linux x86_64; rv:153.0) Gecko/20100101 Firefox/153.0' };
-  const DAY_MS = 86_400_000;
   const COMMAND = 'https://identity.mozilla.com/cmd/close-uri/v1';
 
   test('gets a default name when its name is cleared, and is returned in full to mobile clients', async () => {

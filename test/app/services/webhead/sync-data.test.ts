@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { type AccountsClient, createAccountsClient } from '../../../../app/client/client.ts';
+import { DAY_MS } from '../../../../app/platform/durations.ts';
 import { listeningPort } from '../../../../app/platform/http-server.ts';
 import { createServiceCaller, type ServiceCaller } from '../../../../app/platform/service-call/caller.ts';
 import { createSyncData } from '../../../../app/services/dbwriter/assignments/sync-data.ts';
@@ -16,7 +17,6 @@ import { NODE, openStorageService } from '../syncstorage/support/storage-service
 const PASSWORD = 'a long password';
 const FIREFOX = '5882386c6d801776';
 const SYNC = 'https://identity.mozilla.com/apps/oldsync';
-const DAY_MS = 86_400_000;
 const SECRETS = { current: { id: 'dbwriter-syncstorage-1', key: 'ef'.repeat(32) } };
 const EARLIER_NODE = 'http://earlier.example.org:8000';
 const STORAGE_URL = 'http://storage.internal:8000';

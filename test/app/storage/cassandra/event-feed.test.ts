@@ -2,6 +2,7 @@
 
 import { beforeEach, describe, expect, test } from '@jest/globals';
 import fc from 'fast-check';
+import { HOUR_MS } from '../../../../app/platform/durations.ts';
 import type { CassandraClient, Row } from '../../../../app/storage/cassandra/client.ts';
 import { createMicrosecondClock } from '../../../../app/storage/cassandra/clock.ts';
 import { createEventFeed, type EventFeed } from '../../../../app/storage/cassandra/events.ts';
@@ -11,7 +12,6 @@ import type { AccountEvent } from '../../../../app/storage/records.ts';
 import { CREATED_AT, eventOf } from '../records.ts';
 import { simulatedCassandra } from './simulated-cassandra.ts';
 
-const HOUR_MS = 3_600_000;
 const TEN_MINUTES_MS = 600_000;
 const VISIBILITY_DELAY_MS = 15_000;
 /** How long after its start a stalled operation may still change a claim. */

@@ -1,6 +1,7 @@
 /** Tests that the janitor eventually erases the emails of deleted accounts, without resurrecting any account. */
 
 import { beforeEach, expect, test } from '@jest/globals';
+import { HOUR_MS } from '../../../../app/platform/durations.ts';
 import type { CassandraClient } from '../../../../app/storage/cassandra/client.ts';
 import { createJanitor } from '../../../../app/storage/cassandra/janitor.ts';
 import { DELETED_ACCOUNT_SECONDS, REVOCATION_SECONDS } from '../../../../app/storage/cassandra/lifetimes.ts';
@@ -14,7 +15,6 @@ import { storeOver } from './test-store.ts';
 
 const KEEP = { now: CREATED_AT, sessionIdleMs: 1000, deadRowsRetentionMs: 1000, eventsRetentionMs: 1000, rowsMax: 100 };
 const DAYS_TO_RESTORE = 3;
-const HOUR_MS = 3_600_000;
 const LONG_AFTER = { ...KEEP, now: CREATED_AT + 1000 * DELETED_ACCOUNT_SECONDS + 1 };
 const account = accountOf(1);
 const next = accountOf(2, { normalizedEmail: account.normalizedEmail });

@@ -4,6 +4,7 @@ import { createHash, generateKeyPairSync, randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, jest, test } from '@jest/globals';
 import { createAccountsClient } from '../../../../app/client/client.ts';
+import { HOUR_MS } from '../../../../app/platform/durations.ts';
 import { type AccountsService, startAccountsService } from '../../../support/accounts-service.ts';
 import {
   type Cost,
@@ -19,7 +20,6 @@ import { backingOver, memoryCluster } from './test-store.ts';
 const PASSWORD = 'pässwörd';
 /** Lets shorter timers of this process fire first. Timers fire in order, so load does not change the result. */
 const QUIET_MS = 20;
-const HOUR_MS = 3_600_000;
 const JSON_TYPE = { 'content-type': 'application/json' };
 const FIREFOX = '5882386c6d801776';
 const VERIFIER = 'v'.repeat(43);

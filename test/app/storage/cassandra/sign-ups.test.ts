@@ -1,6 +1,7 @@
 /** Tests sign-ups in a region to which an existing account has not yet replicated. */
 
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { MINUTE_MS } from '../../../../app/platform/durations.ts';
 import type { CommandInput } from '../../../../app/storage/commands/table.ts';
 import { type RecordingClient, recordingClient } from '../../../support/recording-client.ts';
 import { CONTEXT, openStoreFixture, type StoreFixture, stretched } from '../../../support/store-fixture.ts';
@@ -8,7 +9,6 @@ import { laggingClient } from './faulty-client.ts';
 import { backingOver, memoryCluster } from './test-store.ts';
 
 const EMAIL = 'new@example.org';
-const MINUTE_MS = 60_000;
 
 describe('a sign-up', () => {
   let recording: RecordingClient;

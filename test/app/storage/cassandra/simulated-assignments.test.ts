@@ -1,6 +1,7 @@
 /** Tests user assignments on simulated Cassandra. */
 
 import { describe, expect, jest, test } from '@jest/globals';
+import { HOUR_MS } from '../../../../app/platform/durations.ts';
 import type { AssignmentStore } from '../../../../app/storage/assignment-ports.ts';
 import { createCassandraAssignmentReader } from '../../../../app/storage/cassandra/assignments/reader.ts';
 import { ASSIGNMENT_STATEMENTS } from '../../../../app/storage/cassandra/assignments/statements.ts';
@@ -118,7 +119,6 @@ describe('an assignment whose response was lost', () => {
   const [service, node] = ['sync-1.5', 'https://node.example.org'];
   const user = { service, email: 'somebody@accounts.example' };
   const claims = { generation: 1n, keysChangedAt: 1n, clientState: 'aa' };
-  const HOUR_MS = 3_600_000;
   interface FaultControls {
     /** Applies the LWT. */
     make(): Promise<unknown>;

@@ -4,6 +4,7 @@
  */
 
 import { expect, test } from '@jest/globals';
+import { DAY_MS } from '../../../../app/platform/durations.ts';
 import { ASSIGNMENT_STATEMENTS } from '../../../../app/storage/cassandra/assignments/statements.ts';
 import { STATEMENTS } from '../../../../app/storage/cassandra/statements.ts';
 import { DEVICE_COMMANDS_MAX } from '../../../../app/storage/ports.ts';
@@ -20,7 +21,6 @@ import { simulatedCassandra } from './simulated-cassandra.ts';
 import { NOT_WALKED, WALKED_TABLES, walkStatements } from './statement-walk.ts';
 import { backingOver, memoryCluster, storeOver } from './test-store.ts';
 
-const DAY_MS = 86_400_000;
 const MODEL_RUNS = 300;
 const WALKS = 30;
 const WALK_STEPS = 50;

@@ -1,12 +1,12 @@
 /** Tests which rows SQLite pruning removes, when, and in what batch size. */
 
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { HOUR_MS } from '../../../../app/platform/durations.ts';
 import type { AccountStore } from '../../../../app/storage/ports.ts';
 import { CONTEXT, openStoreFixture, proofOf, SESSION_IDLE_MS, stretched } from '../../../support/store-fixture.ts';
 import { accountOf, CREATED_AT, deviceOf, eventOf, REQUESTER, sessionOf, tokenOf } from '../records.ts';
 import { openEmbedded, type TemporaryFile, temporaryFile } from './temporary.ts';
 
-const HOUR_MS = 3_600_000;
 const KEEP = { sessionIdleMs: 1000, deadRowsRetentionMs: 500, eventsRetentionMs: HOUR_MS, rowsMax: 100 };
 const account = accountOf(1);
 const NO_EVENTS = { normalizedEmail: account.normalizedEmail, events: [] };

@@ -7,6 +7,7 @@ import { connect } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { nodeSecretSchema } from '../../../../app/cassandra/node/configuration/node-secret.ts';
 import { createNodeCertificate } from '../../../../app/cli/keys/certificates.ts';
+import { DAY_MS } from '../../../../app/platform/durations.ts';
 import { createLogger } from '../../../../app/platform/log.ts';
 import { type CassandraDriver, connectDriver } from '../../../../app/storage/cassandra/driver.ts';
 import { caSecretSchema } from '../../../../cli/keys/ca-secret.ts';
@@ -18,7 +19,6 @@ import { piclIdp } from '../../../support/cli/picl-idp.ts';
 import { until } from '../../../support/until.ts';
 
 const MS_MAX = 240_000;
-const DAY_MS = 86_400_000;
 /** A node accepts a role's old password for two more seconds. */
 const PASSWORD_MS = 4000;
 

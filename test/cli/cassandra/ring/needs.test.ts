@@ -1,12 +1,12 @@
 /** Tests the problems and the table that `picl-idp ring status` prints. */
 
 import { expect, test } from '@jest/globals';
+import { HOUR_MS } from '../../../../app/platform/durations.ts';
 import { findNodeProblems, type ReportedNode } from '../../../../cli/cassandra/ring/status/needs.ts';
 import { statusPage } from '../../../../cli/cassandra/ring/status/page.ts';
 import { surveyNodes } from '../../../../cli/cassandra/ring/survey.ts';
 import { PLAN, simulateCluster } from './simulated-ring.ts';
 
-const HOUR_MS = 3_600_000;
 const NOW = Date.parse('2027-01-01T00:00:00Z');
 const REPAIRED = { rows: '2026-12-24T20:00:00.000Z', decisions: '2026-12-31T00:00:00.000Z', days: 7 };
 

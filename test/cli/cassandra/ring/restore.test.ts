@@ -3,6 +3,7 @@
 import { expect, test } from '@jest/globals';
 import { type ClusterHosts, CommandUnknown } from '../../../../app/cassandra/admin/cluster-hosts.ts';
 import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
+import { DAY_MS } from '../../../../app/platform/durations.ts';
 import { MIGRATIONS } from '../../../../app/storage/cassandra/migrations/list.ts';
 import type { OperationContext } from '../../../../cli/cassandra/ring/operation.ts';
 import { restoreCluster } from '../../../../cli/cassandra/ring/restore/all-nodes.ts';
@@ -12,7 +13,6 @@ import { type RestoreState, refuseHalfRestored } from '../../../../cli/cassandra
 import { stubNodeHosts } from '../../../support/cli/stub-node-hosts.ts';
 import { PLAN, simulateCluster } from './simulated-ring.ts';
 
-const DAY_MS = 86_400_000;
 type Volume = RestoreState & { rows: string };
 
 function simulateVolumes({ members = PLAN.nodes.map(({ address }) => address) } = {}) {

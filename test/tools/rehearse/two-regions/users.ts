@@ -7,11 +7,11 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { makeBrowserIdKeyPair } from '../../../../app/client/browserid.ts';
 import { createAccountsClient } from '../../../../app/client/client.ts';
+import { HOUR_MS } from '../../../../app/platform/durations.ts';
 import { syncHeaders } from '../../../../tools/rehearse/journey.ts';
 
 const [url = '', tokensUrl = '', email = '', password = ''] = process.argv.slice(2);
 const REQUEST_TIMEOUT_MS = 10_000;
-const HOUR_MS = 3_600_000;
 /** With a shorter pause, these loops would use most of two cores. */
 const PAUSE_MS = 500;
 /** After the test's event has ended, each kind of request is tried this often until it succeeds. */

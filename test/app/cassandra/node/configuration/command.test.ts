@@ -12,11 +12,11 @@ import { endIsolation } from '../../../../../app/cassandra/node/configuration/is
 import { clearJoinMode, writeJoinMode } from '../../../../../app/cassandra/node/configuration/joining.ts';
 import type { NodeSecret } from '../../../../../app/cassandra/node/configuration/node-secret.ts';
 import { configurationDrift } from '../../../../../app/cassandra/node/configuration/own-configuration.ts';
+import { DAY_MS } from '../../../../../app/platform/durations.ts';
 import { RING_NODE } from '../settings.ts';
 import { nodeSecret } from './node.ts';
 
 const NOW = Date.parse('2026-10-01T00:00:00Z');
-const DAY_MS = 86_400_000;
 /** A port with no listener. */
 const SILENT_PORT = '1';
 

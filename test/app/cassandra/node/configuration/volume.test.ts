@@ -14,10 +14,10 @@ import {
 } from '../../../../../app/cassandra/node/configuration/joining.ts';
 import { markSeen, validateVolume } from '../../../../../app/cassandra/node/configuration/volume.ts';
 import { writeOrigin } from '../../../../../app/host/boot/origin.ts';
+import { DAY_MS } from '../../../../../app/platform/durations.ts';
 import { RING_NODE } from '../settings.ts';
 
 const NOW = Date.parse('2026-10-20T12:00:00Z');
-const DAY_MS = 86_400_000;
 const START = { now: NOW, claimVolume: false, thoughAway: false };
 
 let folder: string;

@@ -8,9 +8,9 @@ import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { renderNode } from '../../../../../app/cassandra/node/configuration/render.ts';
 import { PEM_FILES } from '../../../../../app/cassandra/node/configuration/settings.ts';
 import { daysLeft, getExpiries, readUsedCertificates } from '../../../../../app/cassandra/node/health/certificates.ts';
+import { DAY_MS } from '../../../../../app/platform/durations.ts';
 import { nodeSecret, SMALL_NODE } from '../configuration/node.ts';
 
-const DAY_MS = 86_400_000;
 const NOW = Date.parse('2026-12-22T12:00:00Z');
 
 let folder = '';

@@ -11,10 +11,10 @@ import {
 } from '../../../../../app/cassandra/node/management/client.ts';
 import { readRepairMetrics } from '../../../../../app/cassandra/node/repair/records.ts';
 import { createRepairScheduler, isPaxosRepairDue } from '../../../../../app/cassandra/node/repair/scheduler.ts';
+import { HOUR_MS } from '../../../../../app/platform/durations.ts';
 import type { Log } from '../../../../../app/platform/log.ts';
 
 const MIDNIGHT = Date.parse('2026-12-22T00:00:00Z');
-const HOUR_MS = 3_600_000;
 const MEMBERS = ['198.18.1.1', '198.18.1.2', '198.18.2.1'];
 const SILENT = { info: () => undefined, warn: () => undefined } as unknown as Log;
 
