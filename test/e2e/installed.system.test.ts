@@ -75,7 +75,7 @@ async function copyDependencies(project: string): Promise<void> {
 }
 
 test(
-  'picl-idp start runs the service and stores data in the working directory',
+  'picl-idp start runs the service with its data in the working directory, and the client library signs a user up',
   async () => {
     const box = spawn(program, ['start', '--port', '0', '--mail-port', '0'], options());
     const ended = new Promise((resolve) => box.once('exit', resolve));
@@ -95,7 +95,15 @@ test(
     if (url === undefined) throw new Error(`the box did not get ready:\n${output}`);
     expect((await fetch(`${url}/__heartbeat__`)).status).toBe(200);
     expect(existsSync(join(workDir, 'data/accounts.sqlite'))).toBe(true);
-    box.kill('SIGTERM');
+    const script = `import { createAccountsClient } from 'picl-idp';
+      const client = createAccountsClient({ url: '${url}' });
+      const { sessionToken } = await client.createAccount({ email: 'me@example.org', password: 'correct horse' });
+      console.log(JSON.stringify(await client.emailStatus(sessionToken)));`;
+    const { stdout } = await run('node', ['--input-type=module', '--eval', script], {
+      ...options(),
+      cwd: join(folder, 'project'),
+    }).finally(() => box.kill('SIGTERM'));
+    expect(JSON.parse(stdout)).toMatchObject({ email: 'me@example.org', verified: false });
     expect(await ended).toBe(0);
   },
   TEST_TIMEOUT_MS,

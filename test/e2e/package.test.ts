@@ -1,5 +1,6 @@
 /** Tests the npm package's contents and dependencies. */
 
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -54,16 +55,31 @@ test('--help loads no package except commander', () => {
 });
 
 test('the package includes every file and dependency that it imports', () => {
-  const programs = ['app', 'cli']
-    .flatMap((folder) => sourceFilesBelow('.', folder))
-    .filter((file) => file.endsWith('.ts'));
-  const { files, packages } = loadedFrom([...programs, 'cli/start.ts'], STATIC_IMPORT, DYNAMIC_IMPORT);
+  // The other programs in cli/ are npm scripts, which run only in a checkout.
+  const programs = [
+    ...sourceFilesBelow('.', 'app').filter((file) => file.endsWith('.ts')),
+    'cli/picl-idp.ts',
+    'cli/start.ts',
+  ];
+  const { files, packages } = loadedFrom([...programs, manifest.main], STATIC_IMPORT, DYNAMIC_IMPORT);
   expect(files).toContain('cli/cassandra/jars.ts');
   const folders = new Set(files.map((file) => file.split('/')[0]));
-  // The docs are shipped but never imported.
+  // The executable and the docs are shipped but never imported.
   expect([...folders, 'bin', 'docs'].sort()).toEqual(manifest.files);
   expect(packages).toContain('esbuild');
   expect(packages.filter((name) => !(name in manifest.dependencies))).toEqual([]);
+});
+
+test('client-dist is current (if not, run npm run client)', () => {
+  const folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
+  const contents = (root: string) =>
+    Object.fromEntries(sourceFilesBelow(root, '.').map((file) => [file, readFileSync(join(root, file), 'utf8')]));
+  try {
+    execFileSync('node_modules/.bin/tsc', ['--project', 'tsconfig.client.json', '--outDir', folder]);
+    expect(contents('client-dist')).toEqual(contents(folder));
+  } finally {
+    rmSync(folder, { recursive: true });
+  }
 });
 
 test("an installed package's release hash depends on its installed dependencies", () => {

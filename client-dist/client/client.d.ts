@@ -1,0 +1,153 @@
+/** The accounts API client for Node and browsers. It stores no sessions or tokens: callers pass them to each method. */
+import { type AccountKeys, type ClientCredentials } from './onepw.ts';
+import { type TransportOptions } from './transport.ts';
+import type { AttachedClient, AuthorizationParameters, BrowserIdPublicKey, Device, DeviceChange, ForgotCodeSent, MailOptions, MailStatus, Session, SyncData } from './types.ts';
+export type { AttachedClient, AuthorizationParameters, BrowserIdPublicKey, Device, DeviceChange, MailOptions, MailStatus, Session, SyncData, };
+export type AccountsClientOptions = Pick<TransportOptions, 'url'> & Partial<TransportOptions> & {
+    /** Overrides password hashing, for callers that already have credentials, such as load generators. */
+    readonly deriveCredentials?: (email: string, password: string) => Promise<ClientCredentials>;
+};
+export type AccountsClient = ReturnType<typeof createAccountsClient>;
+/** Creates a client. Its methods throw AccountsError for an API error and NetworkError for a transport failure. */
+export declare function createAccountsClient({ deriveCredentials, ...options }: AccountsClientOptions): {
+    createAccount: ({ email, password, keys, preVerified, device, ...mail }: {
+        email: string;
+        password: string;
+        keys?: boolean;
+        preVerified?: boolean;
+        device?: DeviceChange;
+    } & MailOptions) => Promise<Session>;
+    login: ({ email, password, keys, service, reason, }: {
+        email: string;
+        password: string;
+        keys?: boolean;
+        service?: string;
+        reason?: string;
+    }) => Promise<Session>;
+    /** Fetches the account's keys; each key fetch token works once. */
+    fetchKeys: ({ keyFetchToken, unwrapBkey, }: {
+        keyFetchToken: string;
+        unwrapBkey: Uint8Array;
+    }) => Promise<AccountKeys>;
+    accountExists: (email: string) => Promise<boolean>;
+    accountStatus: (uid: string) => Promise<{
+        exists: boolean;
+    }>;
+    profile: (sessionToken: string) => Promise<{
+        email?: string;
+        locale?: string;
+    }>;
+    destroyAccount: ({ email, password }: {
+        email: string;
+        password: string;
+    }) => Promise<Record<string, never>>;
+    sessionStatus: (sessionToken: string) => Promise<{
+        uid: string;
+        state: string;
+    }>;
+    /** Revokes this session, or the same account's session with the given token id. */
+    destroySession: (sessionToken: string, otherTokenId?: string) => Promise<Record<string, never>>;
+    emailStatus: (sessionToken: string) => Promise<{
+        email: string;
+        verified: boolean;
+    } & MailStatus>;
+    /** @returns the delivery status of the previous email */
+    resendVerifyCode: (sessionToken: string, mail?: MailOptions) => Promise<MailStatus>;
+    /** `sessionToken` is needed only after an error with `extras.sessionRequired`. */
+    verifyEmail: ({ uid, code, sessionToken }: {
+        uid: string;
+        code: string;
+        sessionToken?: string;
+    }) => Promise<Record<string, never>>;
+    /** @param durationMs at most 24 hours */
+    signCertificate: (sessionToken: string, { publicKey, durationMs }: {
+        publicKey: BrowserIdPublicKey;
+        durationMs: number;
+    }) => Promise<string>;
+    /** Changes the password and preserves the keys. @returns a replacement session if `sessionToken` was passed. */
+    changePassword: ({ email, oldPassword, newPassword, sessionToken, keys, }: {
+        email: string;
+        oldPassword: string;
+        newPassword: string;
+        sessionToken?: string;
+        keys?: boolean;
+    }) => Promise<Session | undefined>;
+    sendForgotCode: (email: string, mail?: MailOptions) => Promise<ForgotCodeSent>;
+    /**
+     * Resends the same code. This service gets the address from the token, but the original server requires `email`.
+     */
+    resendForgotCode: (passwordForgotToken: string, email: string, mail?: MailOptions) => Promise<ForgotCodeSent>;
+    forgotStatus: (passwordForgotToken: string) => Promise<{
+        tries: number;
+        ttl: number;
+    } & MailStatus>;
+    /** @returns a token for one password reset */
+    verifyForgotCode: (passwordForgotToken: string, code: string) => Promise<string>;
+    /** Resets the password, which also replaces kB. @returns a session if one was requested */
+    resetAccount: ({ accountResetToken, email, newPassword, wantsSession, keys, }: {
+        accountResetToken: string;
+        email: string;
+        newPassword: string;
+        wantsSession?: boolean;
+        keys?: boolean;
+    }) => Promise<Session | undefined>;
+    putDevice: (sessionToken: string, device: DeviceChange) => Promise<{
+        id: string;
+        createdAt?: number;
+    }>;
+    devices: (sessionToken: string) => Promise<readonly Device[]>;
+    destroyDevice: (sessionToken: string, id: string) => Promise<Record<string, never>>;
+    attachedClients: (sessionToken: string) => Promise<readonly AttachedClient[]>;
+    /** Signs out one of the attached clients. */
+    endAttachedClient: (sessionToken: string, { sessionTokenId, refreshTokenId }: Pick<AttachedClient, 'sessionTokenId' | 'refreshTokenId'>) => Promise<Record<string, never>>;
+    /** Signs out every attached client except the current one. */
+    endOtherClients: (sessionToken: string) => Promise<Record<string, never>>;
+    /** Returns the account's Firefox Sync storage usage. */
+    syncData: (sessionToken: string) => Promise<SyncData>;
+    /** Deletes the account's Firefox Sync data. Signed-in devices will upload their data again. */
+    deleteSyncData: ({ email, password }: {
+        email: string;
+        password: string;
+    }) => Promise<Pick<SyncData, "isStoredHere">>;
+    /** Creates an authorization code, which an OAuth client exchanges for tokens. */
+    authorize: (sessionToken: string, parameters: AuthorizationParameters) => Promise<{
+        code: string;
+        state: string;
+        redirect: string;
+        scope: string;
+    }>;
+    /** Exchanges the session for an access token, as Firefox does. */
+    accessToken: (sessionToken: string, { clientId, scope }: {
+        clientId: string;
+        scope: string;
+    }) => Promise<{
+        access_token: string;
+        expires_in: number;
+    }>;
+    /** Returns the key rotation timestamp for each scope. Scopes without keys are omitted. */
+    scopedKeyData: (sessionToken: string, { clientId, scope }: {
+        clientId: string;
+        scope: string;
+    }) => Promise<Readonly<Record<string, {
+        readonly keyRotationTimestamp: number;
+    }>>>;
+    notifyDevices: (sessionToken: string, message: {
+        to: 'all' | readonly string[];
+        excluded?: readonly string[];
+        payload: Readonly<Record<string, unknown>>;
+        TTL?: number;
+    }) => Promise<Record<string, never>>;
+    /** For test suites. */
+    lockAccount: ({ email, password }: {
+        email: string;
+        password: string;
+    }) => Promise<Record<string, never>>;
+    /** @returns the delivery status of the previous email */
+    sendUnlockCode: (email: string, mail?: MailOptions) => Promise<MailStatus>;
+    unlockAccount: ({ uid, code }: {
+        uid: string;
+        code: string;
+    }) => Promise<Record<string, never>>;
+    randomBytes: () => Promise<string>;
+    supportDocument: () => Promise<Record<string, unknown>>;
+};

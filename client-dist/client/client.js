@@ -1,0 +1,156 @@
+/** The accounts API client for Node and browsers. It stores no sessions or tokens: callers pass them to each method. */
+import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
+import { AccountsError } from './errors.js';
+import { deriveTokenKeys, openKeyBundle, deriveCredentials as stretchCredentials, xor, } from './onepw.js';
+import { createTransport } from './transport.js';
+const ERRNO_EMAIL_CASE = 120;
+const TIMEOUT_MS = 30_000;
+const RETRIES_MAX = 3;
+/** Matches the retry delay that the service returns during a partial outage. */
+const RETRY_AFTER_MS_MAX = 30_000;
+/** Creates a client. Its methods throw AccountsError for an API error and NetworkError for a transport failure. */
+export function createAccountsClient({ deriveCredentials = stretchCredentials, ...options }) {
+    const transport = createTransport({
+        fetch: (...parameters) => globalThis.fetch(...parameters),
+        now: Date.now,
+        random: (bytes) => globalThis.crypto.getRandomValues(new Uint8Array(bytes)),
+        timeoutMs: TIMEOUT_MS,
+        retriesMax: RETRIES_MAX,
+        retryAfterMsMax: RETRY_AFTER_MS_MAX,
+        pause: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
+        language: undefined,
+        ...options,
+    });
+    const get = (path, token) => transport.send({ method: 'GET', path, ...(token === undefined ? {} : { token }) });
+    const post = (path, body, token) => transport.send({ method: 'POST', path, body, ...(token === undefined ? {} : { token }) });
+    const session = (token) => deriveTokenKeys('sessionToken', token);
+    /**
+     * Sends a password-authenticated request. If the service returns a different spelling of the email address, retries
+     * once with that spelling.
+     */
+    const withStoredSpelling = async ({ email, password }, send) => {
+        try {
+            return await send(await deriveCredentials(email, password), false);
+        }
+        catch (error) {
+            const stored = error instanceof AccountsError && error.errno === ERRNO_EMAIL_CASE ? error.extras['email'] : undefined;
+            if (typeof stored !== 'string')
+                throw error;
+            return send(await deriveCredentials(stored, password), true);
+        }
+    };
+    const fetchKeys = async ({ keyFetchToken, unwrapBkey, }) => {
+        const token = deriveTokenKeys('keyFetchToken', keyFetchToken);
+        const { bundle } = await get('/v1/account/keys', token);
+        const { kA, wrapKb } = openKeyBundle(token.bundleKey, bundle);
+        return { kA: bytesToHex(kA), kB: bytesToHex(xor(wrapKb, unwrapBkey)) };
+    };
+    return {
+        createAccount: async ({ email, password, keys = false, preVerified, device, ...mail }) => {
+            const { authPW, unwrapBkey } = await deriveCredentials(email, password);
+            const created = await post(`/v1/account/create${keysQuery(keys)}`, {
+                email,
+                authPW,
+                preVerified,
+                device,
+                ...mail,
+            });
+            return { verified: preVerified === true, ...created, unwrapBkey };
+        },
+        login: ({ email, password, keys = false, service, reason, }) => withStoredSpelling({ email, password }, async ({ email: salted, authPW, unwrapBkey }, retried) => {
+            const original = retried ? { originalLoginEmail: email } : {};
+            const body = { email: salted, authPW, service, reason, ...original };
+            const opened = await post(`/v1/account/login${keysQuery(keys)}`, body);
+            return { verified: false, ...opened, unwrapBkey };
+        }),
+        /** Fetches the account's keys; each key fetch token works once. */
+        fetchKeys,
+        accountExists: async (email) => (await post('/v1/account/status', { email })).exists,
+        accountStatus: (uid) => get(`/v1/account/status?uid=${encodeURIComponent(uid)}`),
+        profile: (sessionToken) => get('/v1/account/profile', session(sessionToken)),
+        destroyAccount: ({ email, password }) => withStoredSpelling({ email, password }, ({ email: salted, authPW }) => post('/v1/account/destroy', { email: salted, authPW })),
+        sessionStatus: (sessionToken) => get('/v1/session/status', session(sessionToken)),
+        /** Revokes this session, or the same account's session with the given token id. */
+        destroySession: (sessionToken, otherTokenId) => post('/v1/session/destroy', { customSessionToken: otherTokenId }, session(sessionToken)),
+        emailStatus: (sessionToken) => get('/v1/recovery_email/status', session(sessionToken)),
+        /** @returns the delivery status of the previous email */
+        resendVerifyCode: (sessionToken, mail = {}) => post('/v1/recovery_email/resend_code', { ...mail }, session(sessionToken)),
+        /** `sessionToken` is needed only after an error with `extras.sessionRequired`. */
+        verifyEmail: ({ uid, code, sessionToken }) => post('/v1/recovery_email/verify_code', { uid, code }, sessionToken === undefined ? undefined : session(sessionToken)),
+        /** @param durationMs at most 24 hours */
+        signCertificate: async (sessionToken, { publicKey, durationMs }) => (await post('/v1/certificate/sign', { publicKey, duration: durationMs }, session(sessionToken)))
+            .cert,
+        /** Changes the password and preserves the keys. @returns a replacement session if `sessionToken` was passed. */
+        changePassword: async ({ email, oldPassword, newPassword, sessionToken, keys = false, }) => {
+            const started = await withStoredSpelling({ email, password: oldPassword }, async (credentials) => ({
+                ...(await post('/v1/password/change/start', {
+                    email: credentials.email,
+                    oldAuthPW: credentials.authPW,
+                })),
+                credentials,
+            }));
+            const { kB } = await fetchKeys({
+                keyFetchToken: started.keyFetchToken,
+                unwrapBkey: started.credentials.unwrapBkey,
+            });
+            const { authPW, unwrapBkey } = await deriveCredentials(started.credentials.email, newPassword);
+            const body = {
+                authPW,
+                wrapKb: bytesToHex(xor(hexToBytes(kB), unwrapBkey)),
+                email: started.credentials.email,
+                sessionToken: sessionToken === undefined ? undefined : session(sessionToken).id,
+            };
+            const token = deriveTokenKeys('passwordChangeToken', started.passwordChangeToken);
+            const changed = await post(`/v1/password/change/finish${keysQuery(keys)}`, body, token);
+            return sessionToken === undefined ? undefined : { verified: started.verified, ...changed, unwrapBkey };
+        },
+        sendForgotCode: (email, mail = {}) => post('/v1/password/forgot/send_code', { email, ...mail }),
+        /**
+         * Resends the same code. This service gets the address from the token, but the original server requires `email`.
+         */
+        resendForgotCode: (passwordForgotToken, email, mail = {}) => post('/v1/password/forgot/resend_code', { email, ...mail }, deriveTokenKeys('passwordForgotToken', passwordForgotToken)),
+        forgotStatus: (passwordForgotToken) => get('/v1/password/forgot/status', deriveTokenKeys('passwordForgotToken', passwordForgotToken)),
+        /** @returns a token for one password reset */
+        verifyForgotCode: async (passwordForgotToken, code) => {
+            const token = deriveTokenKeys('passwordForgotToken', passwordForgotToken);
+            return (await post('/v1/password/forgot/verify_code', { code }, token))
+                .accountResetToken;
+        },
+        /** Resets the password, which also replaces kB. @returns a session if one was requested */
+        resetAccount: async ({ accountResetToken, email, newPassword, wantsSession = false, keys = false, }) => {
+            const { authPW, unwrapBkey } = await deriveCredentials(email, newPassword);
+            const token = deriveTokenKeys('accountResetToken', accountResetToken);
+            const reset = await post(`/v1/account/reset${keysQuery(keys)}`, { authPW, email, sessionToken: wantsSession || undefined }, token);
+            return wantsSession ? { verified: true, ...reset, unwrapBkey } : undefined;
+        },
+        putDevice: (sessionToken, device) => post('/v1/account/device', { ...device }, session(sessionToken)),
+        devices: async (sessionToken) => (await get('/v1/account/devices', session(sessionToken))).list,
+        destroyDevice: (sessionToken, id) => post('/v1/account/device/destroy', { id }, session(sessionToken)),
+        attachedClients: async (sessionToken) => (await get('/v1/account/attached_clients', session(sessionToken))).list,
+        /** Signs out one of the attached clients. */
+        endAttachedClient: (sessionToken, { sessionTokenId, refreshTokenId }) => post('/v1/account/attached_client/destroy', { sessionTokenId, refreshTokenId }, session(sessionToken)),
+        /** Signs out every attached client except the current one. */
+        endOtherClients: (sessionToken) => post('/v1/account/attached_client/destroy_others', {}, session(sessionToken)),
+        /** Returns the account's Firefox Sync storage usage. */
+        syncData: (sessionToken) => get('/v1/account/sync_data', session(sessionToken)),
+        /** Deletes the account's Firefox Sync data. Signed-in devices will upload their data again. */
+        deleteSyncData: ({ email, password }) => withStoredSpelling({ email, password }, ({ email: salted, authPW }) => post('/v1/account/sync_data/destroy', { email: salted, authPW })),
+        /** Creates an authorization code, which an OAuth client exchanges for tokens. */
+        authorize: (sessionToken, parameters) => post('/v1/oauth/authorization', { ...parameters }, session(sessionToken)),
+        /** Exchanges the session for an access token, as Firefox does. */
+        accessToken: (sessionToken, { clientId, scope }) => post('/v1/oauth/token', { grant_type: 'fxa-credentials', client_id: clientId, scope }, session(sessionToken)),
+        /** Returns the key rotation timestamp for each scope. Scopes without keys are omitted. */
+        scopedKeyData: (sessionToken, { clientId, scope }) => post('/v1/account/scoped-key-data', { client_id: clientId, scope }, session(sessionToken)),
+        notifyDevices: (sessionToken, message) => post('/v1/account/devices/notify', message, session(sessionToken)),
+        /** For test suites. */
+        lockAccount: ({ email, password }) => withStoredSpelling({ email, password }, ({ email: salted, authPW }) => post('/v1/account/lock', { email: salted, authPW })),
+        /** @returns the delivery status of the previous email */
+        sendUnlockCode: (email, mail = {}) => post('/v1/account/unlock/resend_code', { email, ...mail }),
+        unlockAccount: ({ uid, code }) => post('/v1/account/unlock/verify_code', { uid, code }),
+        randomBytes: async () => (await post('/v1/get_random_bytes', {})).data,
+        supportDocument: () => get('/.well-known/browserid'),
+    };
+}
+function keysQuery(keys) {
+    return keys ? '?keys=true' : '';
+}

@@ -1,0 +1,82 @@
+/** Parameter and result types of the client library. */
+/** Parameters that are passed through an emailed link to its page, including the redirect target. */
+export interface MailOptions {
+    readonly service?: string;
+    readonly redirectTo?: string;
+    readonly resume?: string;
+}
+export interface Session {
+    readonly uid: string;
+    readonly sessionToken: string;
+    /** Seconds. */
+    readonly authAt: number;
+    readonly verified: boolean;
+    readonly keyFetchToken?: string;
+    /** Unwraps kB in the key bundle of `keyFetchToken`. */
+    readonly unwrapBkey: Uint8Array;
+}
+export interface Device {
+    readonly id: string;
+    readonly name: string;
+    readonly type: string;
+    readonly isCurrentDevice: boolean;
+    readonly lastAccessTime: number | null;
+    readonly pushCallback: string | null;
+    readonly pushPublicKey: string | null;
+}
+/** The delivery status of the email with the code. */
+export interface MailStatus {
+    /** When sending last failed, in ms. The service keeps retrying. */
+    readonly mailFailedAt?: number;
+}
+/** `mailFailedAt` refers to the previous email. */
+export interface ForgotCodeSent extends MailStatus {
+    readonly passwordForgotToken: string;
+    readonly ttl: number;
+    readonly codeLength: number;
+    readonly tries: number;
+}
+/** A client that is signed in to an account: a device, a session without one, or an OAuth client. */
+export interface AttachedClient {
+    readonly clientId: string | null;
+    readonly deviceId: string | null;
+    readonly sessionTokenId: string | null;
+    readonly refreshTokenId: string | null;
+    readonly isCurrentSession: boolean;
+    readonly deviceType: string | null;
+    readonly name: string | null;
+    /** ms */
+    readonly lastAccessTime: number;
+    /** When the client last got a Firefox Sync token, in ms. Older servers omit this. */
+    readonly lastSyncTime?: number | null;
+    readonly userAgent: string;
+}
+export interface SyncData {
+    /** False if the data is on an external storage node, whose usage is unknown. */
+    readonly isStoredHere: boolean;
+    /** Bytes by collection, for example `bookmarks`. */
+    readonly collections: Readonly<Record<string, number>>;
+}
+/** The parameters with which an OAuth client requests a code. @see RFC 6749, 4.1.1; RFC 7636 */
+export interface AuthorizationParameters {
+    readonly client_id: string;
+    readonly scope: string;
+    readonly state: string;
+    readonly code_challenge: string;
+    readonly code_challenge_method: string;
+    readonly access_type?: string;
+    readonly redirect_uri?: string;
+    /** Accepted authentication levels, separated by spaces. The service supports only `AAL1`. */
+    readonly acr_values?: string;
+    /** Keys that only the client can read. */
+    readonly keys_jwe?: string;
+}
+export type DeviceChange = Partial<Pick<Device, 'id' | 'name' | 'type'>> & {
+    readonly pushCallback?: string;
+    readonly pushPublicKey?: string;
+    readonly pushAuthKey?: string;
+};
+/** A client's public key in BrowserID format. */
+export type BrowserIdPublicKey = Readonly<Record<string, string>> & {
+    readonly algorithm: 'RS' | 'DS';
+};

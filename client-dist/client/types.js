@@ -1,0 +1,2 @@
+/** Parameter and result types of the client library. */
+export {};

@@ -1,0 +1,2 @@
+/** The prefix of every HKDF `info` string in the onepw protocol. Shared with the browser client. */
+export const ONEPW_NAMESPACE = 'identity.mozilla.com/picl/v1/';

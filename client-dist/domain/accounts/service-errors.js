@@ -1,0 +1,71 @@
+/** The table of accounts API errors, with helpers to create and recognize them. Shared with the client library. */
+/** Clients depend on `errno`. Never renumber an errno or reuse a retired one. */
+export const SERVICE_ERRORS = {
+    ACCOUNT_EXISTS: { errno: 101, statusCode: 400, message: 'Account already exists' },
+    UNKNOWN_ACCOUNT: { errno: 102, statusCode: 400, message: 'Unknown account' },
+    INCORRECT_PASSWORD: { errno: 103, statusCode: 400, message: 'Incorrect password' },
+    UNVERIFIED_ACCOUNT: { errno: 104, statusCode: 400, message: 'Unverified account' },
+    INVALID_VERIFICATION_CODE: { errno: 105, statusCode: 400, message: 'Invalid verification code' },
+    INVALID_JSON: { errno: 106, statusCode: 400, message: 'Invalid JSON in request body' },
+    INVALID_PARAMETER: { errno: 107, statusCode: 400, message: 'Invalid parameter in request body' },
+    MISSING_PARAMETER: { errno: 108, statusCode: 400, message: 'Missing parameter in request body' },
+    INVALID_SIGNATURE: { errno: 109, statusCode: 401, message: 'Bad mac' },
+    INVALID_PAYLOAD_HASH: { errno: 109, statusCode: 401, message: 'Payload is invalid' },
+    INVALID_TOKEN: { errno: 110, statusCode: 401, message: 'Invalid authentication token in request signature' },
+    MISSING_AUTHENTICATION: { errno: 110, statusCode: 401, message: 'Missing authentication' },
+    MISSING_PAYLOAD_AUTHENTICATION: { errno: 110, statusCode: 401, message: 'Missing payload authentication' },
+    INVALID_TIMESTAMP: { errno: 111, statusCode: 401, message: 'Invalid timestamp in request signature' },
+    MISSING_CONTENT_LENGTH: { errno: 112, statusCode: 411, message: 'Missing content-length header' },
+    REQUEST_TOO_LARGE: { errno: 113, statusCode: 413, message: 'Request body too large' },
+    TOO_MANY_REQUESTS: { errno: 114, statusCode: 429, message: 'Client has sent too many requests' },
+    INVALID_NONCE: { errno: 115, statusCode: 401, message: 'Invalid nonce in request signature' },
+    ENDPOINT_RETIRED: { errno: 116, statusCode: 410, message: 'This endpoint is no longer supported' },
+    INCORRECT_EMAIL_CASE: { errno: 120, statusCode: 400, message: 'Incorrect email case' },
+    ACCOUNT_LOCKED: { errno: 121, statusCode: 400, message: 'Account is locked' },
+    ACCOUNT_NOT_LOCKED: { errno: 122, statusCode: 400, message: 'Account is not locked' },
+    UNKNOWN_DEVICE: { errno: 123, statusCode: 400, message: 'Unknown device' },
+    SESSION_HAS_DEVICE: { errno: 124, statusCode: 400, message: 'Session already registered by another device' },
+    REQUEST_BLOCKED: { errno: 125, statusCode: 400, message: 'The request was blocked for security reasons' },
+    ACCOUNT_MUST_BE_RESET: { errno: 126, statusCode: 400, message: 'Account must be reset' },
+    LOGIN_WITH_OTHER_EMAIL: {
+        errno: 142,
+        statusCode: 400,
+        message: 'Sign in with this email type is not currently supported',
+    },
+    DEVICE_COMMAND_UNAVAILABLE: { errno: 157, statusCode: 400, message: 'Requested device command unavailable' },
+    UNKNOWN_CLIENT: { errno: 162, statusCode: 400, message: 'Unknown OAuth client' },
+    INVALID_SCOPES: { errno: 163, statusCode: 400, message: 'Requested scopes are not allowed' },
+    INCORRECT_REDIRECT_URI: { errno: 167, statusCode: 400, message: 'Incorrect redirect URI' },
+    INVALID_RESPONSE_TYPE: { errno: 168, statusCode: 400, message: 'Invalid response type' },
+    MISSING_PKCE_PARAMETERS: { errno: 169, statusCode: 400, message: 'Public clients require PKCE with S256' },
+    UNSUPPORTED_ACR_VALUES: {
+        errno: 170,
+        statusCode: 400,
+        message: 'acr_values must include AAL1, the only supported level',
+    },
+    UNKNOWN_AUTHORIZATION_CODE: { errno: 172, statusCode: 400, message: 'Unknown authorization code' },
+    MISMATCHED_AUTHORIZATION_CODE: { errno: 173, statusCode: 400, message: 'Authorization code of another client' },
+    INVALID_PKCE_VERIFIER: { errno: 175, statusCode: 400, message: 'Incorrect code verifier' },
+    UNKNOWN_REFRESH_TOKEN: { errno: 182, statusCode: 400, message: 'Unknown refresh token' },
+    SERVICE_UNAVAILABLE: { errno: 201, statusCode: 503, message: 'Service unavailable' },
+    FEATURE_NOT_ENABLED: { errno: 202, statusCode: 503, message: 'Feature not enabled' },
+    BAD_HAWK_HEADER: { errno: 999, statusCode: 400, message: 'Bad header format' },
+    NOT_FOUND: { errno: 999, statusCode: 404, message: 'Not Found' },
+    MALFORMED_REQUEST: { errno: 999, statusCode: 400, message: 'Bad Request' },
+    UNSUPPORTED_MEDIA_TYPE: { errno: 999, statusCode: 415, message: 'Unsupported Media Type' },
+    UNSPECIFIED: { errno: 999, statusCode: 500, message: 'Unspecified error' },
+};
+/** Creates an error that is sent to the client as defined in `SERVICE_ERRORS`, with `extras` added to the body. */
+export function serviceError(code, { extras = {}, message, ...options } = {}) {
+    const row = SERVICE_ERRORS[code];
+    return Object.assign(new Error(message ?? row.message, options), {
+        ...row,
+        message: message ?? row.message,
+        code,
+        extras,
+    });
+}
+/** Type guard for errors created by {@link serviceError}. */
+export function isServiceError(error) {
+    return error instanceof Error && 'errno' in error && 'extras' in error && 'code' in error;
+}
