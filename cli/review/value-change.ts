@@ -23,8 +23,11 @@ export function valueChange(from: string | undefined, to: string | undefined): s
 /** Parses a JSON array or a long comma-separated list. Returns undefined for any other value. */
 function listOf(value: string): readonly string[] | undefined {
   if (value.startsWith('[')) {
-    const items: unknown = JSON.parse(value);
-    return Array.isArray(items) ? items.map((item) => JSON.stringify(item)) : undefined;
+    try {
+      return (JSON.parse(value) as unknown[]).map((item) => JSON.stringify(item));
+    } catch {
+      // Other values can start with a bracket too, such as an IPv6 address with a port.
+    }
   }
   const items = value.split(',');
   return items.length >= LIST_ITEMS_MIN ? items : undefined;
