@@ -1,18 +1,17 @@
 /** Tests that an assembly is replaced as a unit, only after a successful synth, and never while it is locked. */
 
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import { AssemblyInUse, replaceAssembly } from '../../cli/assembly-folder.ts';
+import { tempDir } from '../support/temp-dir.ts';
 
 let folder: string;
 let output: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
+  folder = tempDir();
   output = join(folder, 'cdk.out');
 });
-afterEach(() => rmSync(folder, { recursive: true }));
 
 /** Writes a single-file assembly. */
 const write = (name: string, isGood = true) =>

@@ -1,13 +1,13 @@
 /** Tests reading a synthesized cloud assembly. */
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { Tags } from 'aws-cdk-lib';
 import { CfnSubnet, CfnVPC } from 'aws-cdk-lib/aws-ec2';
 import { type AssembledStack, readAssembly, referredId, resourcesOf, stacksOf, tagOf } from '../../cli/assembly.ts';
 import { type TestAssembly, writeAssembly } from '../support/cli/assembly.ts';
+import { tempDir } from '../support/temp-dir.ts';
 
 let assembly: TestAssembly;
 let stacks: readonly AssembledStack[];
@@ -74,7 +74,7 @@ test('filters stacks by environment and lists the known environments for an unkn
 });
 
 test('reports a missing or malformed assembly', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'picl-idp-assembly-'));
+  const folder = tempDir();
   const manifest = join(folder, 'manifest.json');
   const errorFor = (text: string) => {
     writeFileSync(manifest, text);
@@ -85,18 +85,14 @@ test('reports a missing or malformed assembly', () => {
       return error instanceof Error ? error.message : String(error);
     }
   };
-  try {
-    expect(() => readAssembly(folder)).toThrow(
-      `assembly: cannot read ${manifest}; run "npm run synth" in a checkout to create it`,
-    );
-    expect(errorFor('{')).toBe(`assembly: ${manifest} is not JSON; run "npm run synth" in a checkout to recreate it`);
-    expect(errorFor('{"artifacts":[]}')).toBe(
-      `assembly: ${manifest} is malformed: artifacts: Invalid input: expected record, received array`,
-    );
-    expect(
-      errorFor('{"artifacts":{"a":{"type":"aws:cloudformation:stack","environment":"here","properties":{}}}}'),
-    ).toMatch(/^assembly: a in manifest.json is malformed: environment: .*properties.templateFile: /);
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  expect(() => readAssembly(folder)).toThrow(
+    `assembly: cannot read ${manifest}; run "npm run synth" in a checkout to create it`,
+  );
+  expect(errorFor('{')).toBe(`assembly: ${manifest} is not JSON; run "npm run synth" in a checkout to recreate it`);
+  expect(errorFor('{"artifacts":[]}')).toBe(
+    `assembly: ${manifest} is malformed: artifacts: Invalid input: expected record, received array`,
+  );
+  expect(
+    errorFor('{"artifacts":{"a":{"type":"aws:cloudformation:stack","environment":"here","properties":{}}}}'),
+  ).toMatch(/^assembly: a in manifest.json is malformed: environment: .*properties.templateFile: /);
 });

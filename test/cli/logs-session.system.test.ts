@@ -3,8 +3,7 @@
  * forwarder replaces the Session Manager plugin.
  */
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { EC2Client, RunInstancesCommand } from '@aws-sdk/client-ec2';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
@@ -13,6 +12,7 @@ import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../tools/moto/mo
 import { piclIdp } from '../support/cli/picl-idp.ts';
 import { type SearchDomain, startSearchDomain } from '../support/cli/search-domain.ts';
 import { type MotoProxy, startMotoProxy } from '../support/moto-proxy.ts';
+import { tempDir } from '../support/temp-dir.ts';
 
 const ACCOUNT = '333333333333';
 const REGION = 'us-east-1';
@@ -38,14 +38,13 @@ process.on('SIGINT', () => {
 });
 `;
 
-let folder: string;
+const folder = tempDir();
 let moto: Moto;
 let aws: MotoProxy;
 let domain: SearchDomain;
 let instanceId: string | undefined;
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
   const ca = await createCa('search', Date.now());
   const names = { address: '127.0.0.1', domainNames: [HOST] } as const;
   domain = await startSearchDomain(await createNodeCertificate(ca, names, Date.now()), LINE);
@@ -58,7 +57,6 @@ afterAll(async () => {
   domain?.close();
   await aws?.stop();
   await moto?.stop();
-  rmSync(folder, { recursive: true });
 });
 
 const logs = (...parameters: readonly string[]) =>

@@ -1,10 +1,10 @@
 /** Tests which files count as release sources. */
 
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { isSourceName, sourceFilesBelow } from '../../cli/source-files.ts';
+import { tempDir } from '../support/temp-dir.ts';
 
 test.each([
   ...[
@@ -26,12 +26,11 @@ test.each(['log.ts', 'picl-idp.caddyfile', 'style.css', 'swap.ts', 'tmp.ts'])('%
 );
 
 test('skips dangling symlinks and hidden directories but includes untracked files', () => {
-  const root = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
+  const root = tempDir();
   mkdirSync(join(root, 'app/.idea'), { recursive: true });
   mkdirSync(join(root, 'app/box'));
   for (const file of ['app/.idea/x.ts', 'app/box/new.ts', 'app/old.ts']) writeFileSync(join(root, file), '');
   symlinkSync('nobody@host.1', join(root, 'app/gone.ts'));
   symlinkSync('old.ts', join(root, 'app/linked.ts'));
   expect([...sourceFilesBelow(root, 'app')].sort()).toEqual(['app/box/new.ts', 'app/linked.ts', 'app/old.ts']);
-  rmSync(root, { recursive: true });
 });

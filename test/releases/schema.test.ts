@@ -1,21 +1,17 @@
 /** Tests that released migrations never change, because existing databases will not run them again. */
 
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { digestOf, MIGRATIONS, titleOf } from '../../app/storage/cassandra/migrations/list.ts';
 import { checkSchema, type SchemaReader } from '../../app/storage/cassandra/schema-version.ts';
 import { openSqlite } from '../../app/storage/sql/dialect/sqlite.ts';
 import { migrateToLatest } from '../../app/storage/sql/migrate.ts';
+import { tempDir } from '../support/temp-dir.ts';
 import { fileOf, RELEASES, schemaOf, unpack } from './released.ts';
 
-let folder: string;
-beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'picl-idp-schema-'));
-});
-afterAll(() => rm(folder, { recursive: true }));
+const folder = tempDir();
 
 /** Migrates a file to the current schema. @returns the migrations that ran, the resulting DDL and the seeded rows */
 async function migrateAndDump(file: string) {

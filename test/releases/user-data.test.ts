@@ -1,10 +1,8 @@
 /** Tests that the released services accept the user data that the current templates generate for their images. */
 
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { beforeAll, describe, expect, test } from '@jest/globals';
 import { readUserData } from '../../cli/topology/user-data.ts';
 import type { ClusterPlan } from '../../lib/cluster/cluster.ts';
 import { selectFiles } from '../../lib/machine/select-settings.ts';
@@ -14,6 +12,7 @@ import { keysignerPlan } from '../../lib/services/keysigner.ts';
 import { tokenserverPlan } from '../../lib/services/tokenserver.ts';
 import { webheadPlan } from '../../lib/services/webhead.ts';
 import { LOADTEST, PROD, regionOf } from '../support/construct-stack.ts';
+import { tempDir } from '../support/temp-dir.ts';
 import { fileOf, RELEASES, readsOf, unpack } from './released.ts';
 
 const REGION = regionOf(PROD, 0);
@@ -39,10 +38,9 @@ function selectedFor({ role, settings, forOlderReleases = {}, onlyWhereKnown = [
 describe.each(RELEASES)('release %s', (release) => {
   let folder: string;
   beforeAll(() => {
-    folder = mkdtempSync(join(tmpdir(), 'picl-idp-selected-'));
+    folder = tempDir();
     unpack(fileOf(release, 'services.tar.gz'), folder);
   });
-  afterAll(() => rmSync(folder, { recursive: true }));
 
   /** Adds an unknown setting, which makes the service list all configuration errors and exit without starting. */
   const configErrorsOf = (role: string, settings: Readonly<Record<string, string>>) => {

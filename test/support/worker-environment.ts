@@ -3,10 +3,12 @@
  * share the packages that Node has loaded, and errors from those packages still pass `instanceof Error`.
  */
 
+import { rmSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
 import fc from 'fast-check';
 import { ModuleMocker } from 'jest-mock';
 import { SEED } from './seed.ts';
+import { TEMP_DIRS } from './temp-dir.ts';
 
 fc.configureGlobal({ seed: SEED });
 
@@ -17,10 +19,13 @@ export default class WorkerEnvironment {
   readonly #exit = process.exit;
   readonly #variables = { ...process.env };
   readonly #symbols = new Set(Object.getOwnPropertySymbols(globalThis));
+  readonly #tempDirs: string[] = [];
 
-  async setup(): Promise<void> {}
+  async setup(): Promise<void> {
+    Reflect.set(globalThis, TEMP_DIRS, this.#tempDirs);
+  }
 
-  /** Restores the globals that Jest and the test file changed. */
+  /** Restores the globals that Jest and the test file changed, and removes the file's temporary directories. */
   async teardown(): Promise<void> {
     // Otherwise Node writes thousands of cache files when the worker exits, and Jest kills it for being slow.
     flushCompileCache();
@@ -33,6 +38,7 @@ export default class WorkerEnvironment {
       const isOfFile = !this.#symbols.has(symbol) && !Symbol.keyFor(symbol)?.startsWith('undici.');
       if (isOfFile) Reflect.deleteProperty(globalThis, symbol);
     }
+    for (const path of this.#tempDirs) rmSync(path, { recursive: true, force: true });
   }
 
   exportConditions(): string[] {

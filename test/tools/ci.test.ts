@@ -1,21 +1,12 @@
 /** `.ci/run` and its parts: every test runs in exactly one part, and a failure anywhere fails the run. */
 
 import { spawnSync } from 'node:child_process';
-import {
-  copyFileSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { beforeEach, describe, expect, test } from '@jest/globals';
 import { laneOf } from '../../tools/test-lanes.ts';
 import { commandsOf, DEFAULT_PARTS, FULL_PARTS, MOVED_FILES } from '../../tools/test-parts.ts';
+import { tempDir } from '../support/temp-dir.ts';
 
 const TEST_FILES = readdirSync('test', { recursive: true, encoding: 'utf8' })
   .filter((path) => path.endsWith('.test.ts'))
@@ -57,7 +48,7 @@ describe('the parts', () => {
 describe('.ci/run', () => {
   let folder: string;
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'picl-idp-ci-'));
+    folder = tempDir();
     for (const name of ['.ci', 'tools', 'bin']) mkdirSync(join(folder, name));
     copyFileSync('.ci/run', join(folder, '.ci/run'));
     writeFileSync(join(folder, 'calls'), '');
@@ -69,7 +60,6 @@ describe('.ci/run', () => {
       [ "$last" != "$FAILING" ] || { echo "a test of $last" >> "\${TEST_FAILURES_FILE:-/dev/null}"; exit 1; }`;
     writeFileSync(join(folder, 'bin/npm'), npm, { mode: 0o755 });
   });
-  afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
   function run(parameters: readonly string[], failing = '') {
     const env = { PATH: `${folder}/bin:${process.env['PATH']}`, FAILING: failing };

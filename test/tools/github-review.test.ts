@@ -1,18 +1,18 @@
 /** `.github/review.sh`: the base commit for each GitHub event, and the job summary. */
 
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import { git } from '../../cli/git.ts';
+import { tempDir } from '../support/temp-dir.ts';
 
 const NO_COMMIT = '0'.repeat(40);
 const IDENTITY = ['-c', 'user.name=test', '-c', 'user.email=test@example.org', '-c', 'commit.gpgsign=false'];
 
 let folder: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-github-'));
+  folder = tempDir();
   git(folder, 'init', '--initial-branch=main');
   mkdirSync(join(folder, 'bin'));
   for (const name of ['calls', 'summary']) writeFileSync(join(folder, name), '');
@@ -20,7 +20,6 @@ beforeEach(() => {
   const npm = '#!/usr/bin/env bash\nshift 2\necho "$*" >> calls\necho "output of $1"\n[ "$1" != "$FAILING" ]\n';
   writeFileSync(join(folder, 'bin/npm'), npm, { mode: 0o755 });
 });
-afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
 function commit(message = 'A change'): string {
   git(folder, ...IDENTITY, 'commit', '--allow-empty', '--message', message);

@@ -6,9 +6,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
+import { readdir, readFile, stat } from 'node:fs/promises';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
@@ -16,6 +15,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { runStart, startBox, type TestBox } from '../../support/box.ts';
 import { descendantProcesses } from '../../support/processes.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 
 const START_MS = 60_000;
 const RECOVERY_TIMEOUT_MS = 50_000;
@@ -84,7 +84,6 @@ describe('a box on its first start', () => {
     const { port } = new URL(box.accountsUrl);
     const folder = `${box.dataFolder}-second`;
     const second = await runStart(['--data', folder, '--port', port, '--mail-port', '0']);
-    await rm(folder, { recursive: true });
     expect(second).toEqual({ code: 75, out: '', err: `port ${port} cannot be used: it is already in use\n` });
   });
 
@@ -149,7 +148,7 @@ describe('a box on a terminal with --listen', () => {
   let ended: Promise<number | null>;
   let printed = '';
   beforeAll(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
+    folder = tempDir();
     const places = `--data ${folder} --port 0 --mail-port 0 --listen 127.0.0.2 --https`;
     const start = `${process.execPath} cli/start.ts ${places}`;
     const spawned = spawn('script', ['-qec', start, '/dev/null'], { stdio: ['ignore', 'pipe', 'inherit'] });
@@ -160,9 +159,8 @@ describe('a box on a terminal with --listen', () => {
     ended = new Promise((resolve) => spawned.once('close', resolve));
     await eventually(async () => expect(printed).toMatch(/^ready .* ms/m), START_MS);
   }, 2 * START_MS);
-  afterAll(async () => {
+  afterAll(() => {
     terminal.kill('SIGKILL');
-    await rm(folder, { recursive: true });
   });
 
   test('pretty-prints its log', () => expect(stripVTControlCharacters(printed)).toMatch(/INFO: keysigner: listening/));

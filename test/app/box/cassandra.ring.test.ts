@@ -1,8 +1,7 @@
 /** Tests `npm start -- --store cassandra`. Slow, because it starts Cassandra. */
 
 import { randomBytes } from 'node:crypto';
-import { mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
@@ -12,6 +11,7 @@ import { lastMailOf } from '../../../tools/prove/services/mailbox.ts';
 import { runStart, startBox, type TestBox } from '../../support/box.ts';
 import { describeRingNode } from '../../support/cassandra/describe-ring.ts';
 import { leakedSecrets } from '../../support/leaked-secrets.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 
 /** Allows for a busy host and for downloading the jars on the first run. */
 const START_TIMEOUT_MS = 400_000;
@@ -140,16 +140,12 @@ describeRingNode('a box whose Cassandra cannot start', () => {
   test(
     'reports the failure and exits with 1',
     async () => {
-      const folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
-      try {
-        const parameters = ['--store', 'cassandra', '--cassandra-jars', folder, '--data', folder];
-        const { code, out, err } = await runStart([...parameters, '--port', '0', '--mail-port', '0']);
-        expect([code, out]).toEqual([1, '']);
-        expect(err).toContain('Cassandra exited during startup');
-        expect(err).toContain(join(folder, 'ring/log'));
-      } finally {
-        await rm(folder, { recursive: true });
-      }
+      const folder = tempDir();
+      const parameters = ['--store', 'cassandra', '--cassandra-jars', folder, '--data', folder];
+      const { code, out, err } = await runStart([...parameters, '--port', '0', '--mail-port', '0']);
+      expect([code, out]).toEqual([1, '']);
+      expect(err).toContain('Cassandra exited during startup');
+      expect(err).toContain(join(folder, 'ring/log'));
     },
     FAILURE_TIMEOUT_MS,
   );

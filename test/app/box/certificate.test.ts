@@ -2,24 +2,23 @@
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import { SMTPServer } from 'smtp-server';
 import { buildCaBundle, openCertificate } from '../../../app/box/certificate.ts';
 import { forkRole } from '../../../app/box/role-process.ts';
 import { DAY_MS } from '../../../app/platform/durations.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 
 const NOW = Date.UTC(2026, 0, 1);
 
 let folder: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
+  folder = tempDir();
 });
-afterEach(() => rmSync(folder, { recursive: true }));
 
 const opened = async (now = NOW, listenHost?: string) => {
   const files = await openCertificate(folder, now, listenHost);

@@ -1,26 +1,17 @@
 /** What a start does when a file of the data folder is missing, damaged, or from another box. */
 
 import { randomBytes } from 'node:crypto';
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  rmSync,
-  symlinkSync,
-  truncateSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdirSync, readdirSync, rmSync, symlinkSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { beforeEach, describe, expect, test } from '@jest/globals';
 import { openCassandraSecrets } from '../../../app/box/cassandra/secrets.ts';
 import { checkData, expectKeyring, expectRecords } from '../../../app/box/data-checks.ts';
 import { openDataFolder } from '../../../app/box/data-folder.ts';
 import { startFailureOf } from '../../../app/box/start-errors.ts';
 import { sealSecrets } from '../../../app/services/dbwriter/commands/account-secrets.ts';
 import { createKeyring, readKeyring } from '../../../app/services/dbwriter/keyring.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 
 const KEYRING = 'secrets/sealing-keyring.json';
 const SIGNING = 'secrets/token-signing.json';
@@ -31,10 +22,9 @@ const currentKeyring = async () => (await readKeyring(`file:${at(KEYRING)}`)).ke
 const replaceKeyring = () => writeFileSync(at(KEYRING), JSON.stringify(createKeyring()));
 
 beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
+  folder = tempDir();
   (await openDataFolder(folder)).release();
 });
-afterEach(() => rmSync(folder, { recursive: true }));
 
 /** Runs the checks of a start. @returns its log lines, or its exit code and message */
 async function start(store: 'sqlite' | 'cassandra' = 'sqlite', needsRecords = true) {

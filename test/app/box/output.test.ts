@@ -1,23 +1,22 @@
 /** Tests the box's log output when it runs as a systemd service. */
 
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, jest, test } from '@jest/globals';
 import { openOutput } from '../../../app/box/output.ts';
 import { forkRole } from '../../../app/box/role-process.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 
 let folder: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-logs-'));
+  folder = tempDir();
   // systemd sets this variable.
   process.env['LOGS_DIRECTORY'] = folder;
 });
 afterEach(() => {
   delete process.env['LOGS_DIRECTORY'];
   jest.restoreAllMocks();
-  rmSync(folder, { recursive: true });
 });
 
 test('writes the logs of the box and its child processes to one file, and nothing to stderr', async () => {

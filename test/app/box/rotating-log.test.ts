@@ -1,10 +1,10 @@
 /** Tests the retention of the box's log files. */
 
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import { createRotatingLog } from '../../../app/box/rotating-log.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 
 const BYTES_MAX = 16_000;
 const LINE = `${'x'.repeat(99)}\n`;
@@ -13,9 +13,8 @@ const DAY_SECONDS = 86_400;
 
 let folder: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
+  folder = tempDir();
 });
-afterEach(() => rmSync(folder, { recursive: true }));
 
 test('keeps the newest lines within the size limit', () => {
   let time = Date.now();

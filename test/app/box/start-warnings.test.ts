@@ -1,7 +1,6 @@
 /** Tests the box's startup warnings and its checks of secret files. */
 
-import { chmodSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { storageNodeOf } from '../../../app/box/built-in-storage.ts';
@@ -9,6 +8,7 @@ import { openDataFolder } from '../../../app/box/data-folder.ts';
 import { readBox, type StartRequest } from '../../../app/box/options.ts';
 import { startWarnings } from '../../../app/box/start-warnings.ts';
 import { SecretUnavailable } from '../../../app/platform/secrets.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 
 const PRODUCTION = [
   ...['--production', '--public-url', 'https://accounts.example.org', '--ses', 'us-east-1'],
@@ -112,7 +112,7 @@ test('lists the variables that are ignored because options were given', () => {
 });
 
 test('makes a world-readable secret private, and rejects a corrupt one', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
+  const folder = tempDir();
   (await openDataFolder(folder)).release();
   const secret = join(folder, 'secrets/token-signing.json');
   chmodSync(secret, 0o644);
@@ -121,5 +121,4 @@ test('makes a world-readable secret private, and rejects a corrupt one', async (
   rmSync(secret);
   writeFileSync(secret, 'x'.repeat(70_000));
   await expect(openDataFolder(folder)).rejects.toThrow(SecretUnavailable);
-  rmSync(folder, { recursive: true });
 });

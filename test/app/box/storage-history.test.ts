@@ -1,12 +1,12 @@
 /** Tests reading the storage history from the box's databases at startup. */
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import { readStorageHistory } from '../../../app/box/storage-history.ts';
 import { rememberAddress } from '../../../app/services/syncstorage/store/addresses.ts';
 import { openRecords } from '../../../app/services/syncstorage/store/database.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 import { openEmbedded } from '../storage/sql/temporary.ts';
 
 const [FIRST, SECOND] = ['http://127.0.0.1:8000', 'http://127.0.0.1:8001'] as const;
@@ -15,10 +15,9 @@ const nodeSecrets = { kind: 'listed' as const, nodes: {} };
 let folder: string;
 let files: Parameters<typeof readStorageHistory>[0];
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-before-'));
+  folder = tempDir();
   files = { recordsFile: join(folder, 'records.sqlite'), sqliteFile: join(folder, 'accounts.sqlite') };
 });
-afterEach(() => rmSync(folder, { recursive: true }));
 
 test('returns an empty history for a new box and creates no files', () => {
   const nothing = { nodeSecrets, hasRecords: false, addresses: [], people: new Map() };

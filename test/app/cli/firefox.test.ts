@@ -1,16 +1,16 @@
 /** Tests `picl-idp firefox` with a fake browser that records its arguments and profile. */
 
 import { X509Certificate } from 'node:crypto';
-import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { openCertificate } from '../../../app/box/certificate.ts';
 import { findFirefox } from '../../../app/cli/firefox/installed.ts';
 import { piclIdp } from '../../support/cli/picl-idp.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 
 /** The fake browser: copies the profile's files to SEEN_FILE and exits with EXIT_CODE. */
 const FAKE_FIREFOX = `#!/bin/sh
@@ -21,12 +21,11 @@ echo "its last words" >&2
 exit "\${EXIT_CODE:-0}"
 `;
 
-let folder: string;
+const folder = tempDir();
 let server: Server;
 let url: string;
 let document: object = {};
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
   writeFileSync(join(folder, 'firefox'), FAKE_FIREFOX);
   chmodSync(join(folder, 'firefox'), 0o755);
   server = createServer((_request, response) => response.end(JSON.stringify(document)));
@@ -35,7 +34,6 @@ beforeAll(async () => {
 });
 afterAll(() => {
   server.close();
-  rmSync(folder, { recursive: true });
 });
 
 const open = (parameters: readonly string[], variables: Readonly<Record<string, string>> = {}) =>

@@ -1,13 +1,12 @@
 /** Tests the parsing of node URLs, user addresses and endpoints on the command line. */
 
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { readdirSync } from 'node:fs';
 import { expect, test } from '@jest/globals';
 import { knownNodeAddress, newNodeAddress, userAddress } from '../../../app/cli/assignments/node-address.ts';
 import { readEndpoint } from '../../../app/cli/options.ts';
 import { nodeCommands } from '../../../app/storage/commands/node-commands.ts';
 import { piclIdp } from '../../support/cli/picl-idp.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 
 test.each([
   ['https://node1.example.org', 'https://node1.example.org'],
@@ -65,9 +64,8 @@ test.each([
     'Allowed choices are sync-1.5',
   ],
 ])('rejects %j before accessing the data folder', async (parameters, message) => {
-  const data = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
+  const data = tempDir();
   const { code, stderr } = await piclIdp([...parameters, '--data', data]);
   expect({ code, left: readdirSync(data) }).toEqual({ code: 1, left: [] });
   expect(stderr).toContain(message);
-  rmSync(data, { recursive: true });
 });

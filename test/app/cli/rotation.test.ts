@@ -1,8 +1,5 @@
 /** Tests storage node secret rotation with real requests to a node that accepts one secret at a time. */
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { pino } from 'pino';
 import { watchRotations } from '../../../app/box/storage-nodes.ts';
@@ -16,6 +13,7 @@ import {
 } from '../../../app/domain/assignments/signing-secret.ts';
 import { writeSecretFile } from '../../../app/platform/secret-file.ts';
 import { echoToken, type NodeResponse, type StorageNode, startStorageNode } from '../../support/storage-node.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 import { until } from '../../support/until.ts';
 
 let folder: string;
@@ -23,7 +21,7 @@ let node: StorageNode;
 let nodeResponse: NodeResponse | undefined;
 let reference: string;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
+  folder = tempDir();
   nodeResponse = undefined;
   node = await startStorageNode((request) => nodeResponse ?? echoToken(request));
   reference = `file:${folder}/token-signing.json`;
@@ -34,7 +32,6 @@ beforeEach(async () => {
 });
 afterEach(async () => {
   await node.stop();
-  await rm(folder, { recursive: true });
 });
 
 const tryActivate = () => tryActivateSecret(reference, { node: node.url, service: 'sync-1.5' });

@@ -1,14 +1,12 @@
 /** The command `loadtest-store` on a Cassandra cluster of two regions. */
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { beforeAll, expect, test } from '@jest/globals';
 import { seededAccounts } from '../../../app/loadtest/seeded-accounts.ts';
 import { createCassandraTarget } from '../../../app/loadtest/store/cassandra-target.ts';
 import type { LagSample } from '../../../app/loadtest/store/probe.ts';
 import { describeRing } from '../../support/cassandra/describe-ring.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 import { until } from '../../support/until.ts';
 import { useSharedCluster } from '../storage/cassandra/shared-cluster.ts';
 import { backingOver } from '../storage/cassandra/test-store.ts';
@@ -24,10 +22,9 @@ describeRing('loadtest-store', () => {
   let folder: string;
   let secrets: ReturnType<typeof writeSecrets>;
   beforeAll(() => {
-    folder = mkdtempSync(join(tmpdir(), 'picl-idp-seed-'));
+    folder = tempDir();
     secrets = writeSecrets(folder, secret);
   });
-  afterAll(() => rmSync(folder, { recursive: true }));
   const regions = () => [...new Set(shared.ring.nodes.map(({ dataCentre }) => dataCentre))];
   const variablesOf = (region: string) =>
     dbwriterVariables(region, secrets.keyring, {

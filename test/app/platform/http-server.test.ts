@@ -1,11 +1,8 @@
 /** Tests the shared HTTP server's request limits, health checks and graceful shutdown. */
 
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { connect, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { connect as connectTls } from 'node:tls';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import type { FastifyInstance } from 'fastify';
@@ -17,6 +14,7 @@ import {
   registerProbes,
 } from '../../../app/platform/http-server.ts';
 import { withFakeTimers } from '../../support/fake-timers.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 import { until } from '../../support/until.ts';
 
 const RELEASE = { version: '1.2.3', commit: 'c0ffee', source: 'picl-idp', release: 'abc' };
@@ -206,10 +204,9 @@ describe('graceful shutdown', () => {
   });
 
   test('finishes in-flight requests and closes unused connections over TLS', async () => {
-    const folder = mkdtempSync(join(tmpdir(), 'picl-idp-tls-'));
+    const folder = tempDir();
     const tls = await openCertificate(folder, Date.now());
     const { app, speak, arrived, answerSlow } = await startServer({ tls });
-    rmSync(folder, { recursive: true });
     const slow = speak('GET /slow HTTP/1.1\r\nhost: x\r\n\r\n');
     const silent = speak('');
     await Promise.all([arrived, silent.ready]);

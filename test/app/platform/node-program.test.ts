@@ -1,16 +1,16 @@
 /** Tests that child processes can still be spawned after the Node executable is deleted. */
 
 import { execFileSync } from 'node:child_process';
-import { constants, copyFileSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { constants, copyFileSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { nodeProgram } from '../../../app/platform/node-program.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 
 test('returns process.execPath while that file exists', () => expect(nodeProgram()).toBe(process.execPath));
 
 (process.platform === 'linux' ? test : test.skip)('returns a working path after the executable is deleted', () => {
-  const folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
+  const folder = tempDir();
   const node = join(folder, 'node');
   copyFileSync(process.execPath, node, constants.COPYFILE_FICLONE);
   const program = `
@@ -21,5 +21,4 @@ test('returns process.execPath while that file exists', () => expect(nodeProgram
     process.stdout.write(execFileSync(nodeProgram(), ['--print', '6 * 7']));`;
   expect(execFileSync(node, ['--input-type=module', '--eval', program], { encoding: 'utf8' })).toBe('42\n');
   expect(existsSync(node)).toBe(false);
-  rmSync(folder, { recursive: true });
 });

@@ -3,11 +3,11 @@
  * draining.
  */
 
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { Agent, request } from 'undici';
+import { tempDir } from '../../support/temp-dir.ts';
 import { until } from '../../support/until.ts';
 import { type Program, runProgram } from './children/run-program.ts';
 
@@ -19,7 +19,7 @@ let service: Program;
 let url: string;
 let clients: Agent;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'picl-idp-cluster-'));
+  folder = tempDir();
   broken = join(folder, 'broken');
   service = runProgram('cluster.ts', broken);
   await service.waitForLog('listening', 2);
@@ -30,7 +30,6 @@ afterEach(async () => {
   await clients.destroy();
   service.signal('SIGTERM');
   expect((await service.waitForExit()).code).toBe(0);
-  await rm(folder, { recursive: true });
 });
 
 /** Returns the pid of the responding worker. Uses a new connection each time, so that all workers are reached. */

@@ -1,18 +1,17 @@
 /** Secret files: the modes that are accepted, and the errors that name a cause. */
 
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import { readSecret } from '../../../app/platform/secrets.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 
 let folder: string;
 let path: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
+  folder = tempDir();
   path = join(folder, 'secret');
 });
-afterEach(() => rmSync(folder, { recursive: true }));
 
 function readWithMode(mode: string): Promise<string> {
   writeFileSync(path, '\uFEFFhush');

@@ -1,13 +1,13 @@
 /** Tests reading secrets from a stub Secrets Manager endpoint, and writing secret files atomically. */
 
-import { mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises';
+import { readdir, readFile, stat } from 'node:fs/promises';
 import { createServer, type IncomingHttpHeaders, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { writeSecretFile } from '../../../app/platform/secret-file.ts';
 import { readPairSecrets, readSecret } from '../../../app/platform/secrets.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 
 const KEY = 'ab'.repeat(32);
 
@@ -76,11 +76,8 @@ describe('a Secrets Manager secret', () => {
 
 describe('a secret file', () => {
   let folder: string;
-  beforeEach(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'picl-idp-secret-'));
-  });
-  afterEach(async () => {
-    await rm(folder, { recursive: true });
+  beforeEach(() => {
+    folder = tempDir();
   });
 
   test('is readable only by its owner', async () => {

@@ -1,31 +1,29 @@
 /** Service calls over TLS to a name with three addresses: certificates, and which commands are repeated. */
 
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals';
+import { afterEach, beforeAll, expect, test } from '@jest/globals';
 import { createCa, createNodeCertificate } from '../../../app/cli/keys/certificates.ts';
 import { createServiceCaller, type ServiceCaller } from '../../../app/platform/service-call/caller.ts';
 import { ASSIGNMENT_COMMANDS, COMMANDS, NODE_COMMANDS } from '../../../app/storage/commands/table.ts';
 import { createRemoteWriter } from '../../../app/storage/remote/writer.ts';
 import { SILENT } from '../../support/store-fixture.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 import { until } from '../../support/until.ts';
 import { startZones, type Zones } from '../../support/zones.ts';
 
-let folder = '';
+const folder = tempDir();
 let tls: { cert: string; key: string };
 let servers: Zones;
 let caller: ServiceCaller;
 let warnings: unknown[];
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'picl-idp-failover-'));
   const ca = await createCa('test CA', Date.now());
   const leaf = await createNodeCertificate(ca, { domainNames: ['service.test'] }, Date.now());
   tls = { cert: leaf.certificatePem, key: leaf.privateKeyPem };
   await writeFile(join(folder, 'ca.pem'), ca.certificatePem);
 });
-afterAll(() => rm(folder, { recursive: true }));
 afterEach(async () => {
   await caller.close();
   await servers.close();

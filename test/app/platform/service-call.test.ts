@@ -1,8 +1,7 @@
 /** Tests the authentication of service-to-service calls, and the errors when a service is down, slow or overloaded. */
 
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, test } from '@jest/globals';
 import { createHttpServer, listeningPort } from '../../../app/platform/http-server.ts';
@@ -13,6 +12,7 @@ import {
   type ServiceCaller,
 } from '../../../app/platform/service-call/caller.ts';
 import { CallRefused, createServiceCallVerifier } from '../../../app/platform/service-call/verifier.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 import { startResetter } from '../../support/zones.ts';
 
 const OLD = { id: 'webhead-1', key: 'aa'.repeat(32) };
@@ -155,8 +155,7 @@ describe('the caller', () => {
 
 describe('a secret', () => {
   const inFile = async (text: string, mode: number) => {
-    const folder = await mkdtemp(join(tmpdir(), 'picl-idp-secret-'));
-    closing.push(() => rm(folder, { recursive: true }));
+    const folder = tempDir();
     await writeFile(join(folder, 'secret'), text, { mode });
     return `file:${join(folder, 'secret')}`;
   };

@@ -1,18 +1,17 @@
 /** Tests the journal on its file and CloudWatch Logs backends. */
 
-import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { appendFileSync } from 'node:fs';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { DAY_MS } from '../../../app/platform/durations.ts';
 import { entriesOf, type JournalEntry } from '../../../app/storage/journal/entries.ts';
 import { openJournal } from '../../../app/storage/journal/journal.ts';
 import { findStaleJournals, readSummary } from '../../../cli/cassandra/ring/restore/journals.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto/moto.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 
 const uid = 'ab'.repeat(16);
 const GROUPS = 'arn:aws:logs:us-west-2:123456789012:log-group:';
-const folder = mkdtempSync(join(tmpdir(), 'picl-idp-journal-'));
+const folder = tempDir();
 
 let moto: Moto;
 beforeAll(async () => {
@@ -26,7 +25,6 @@ beforeAll(async () => {
   });
 }, MOTO_START_TIMEOUT_MS);
 afterAll(async () => {
-  rmSync(folder, { recursive: true });
   await moto?.stop();
 });
 

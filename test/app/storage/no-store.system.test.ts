@@ -1,10 +1,8 @@
 /** Tests that services start without Cassandra, respond with 503, and log the cause and the fix. */
 
 import type { ChildProcess } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { tempDir } from '../../support/temp-dir.ts';
 import {
   CLOSED_PORT,
   prepareWithoutCassandra,
@@ -17,15 +15,13 @@ const REASON = `no Cassandra node responds in us-east-1: ${UNREACHABLE_NODES.map
 const REMEDY =
   'start Cassandra; if it is running, check CASSANDRA_CONTACT_POINTS and CASSANDRA_PORT, and that the nodes are reachable from this host';
 
-let folder = '';
+const folder = tempDir();
 const children: ChildProcess[] = [];
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
   await prepareWithoutCassandra(folder);
 });
-afterAll(async () => {
+afterAll(() => {
   for (const child of children) child.kill('SIGKILL');
-  await rm(folder, { recursive: true });
 });
 
 test.each([['dbwriter'], ['webhead']] as const)(

@@ -1,10 +1,10 @@
 /** Tests downloading the Cassandra jars: prerequisites, digest verification and concurrent downloads. */
 
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import { fetchCassandra, missingForCassandra } from '../../../cli/cassandra/jars.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 
 /** The output of `printf one >one.jar; printf two >two.jar; sha256sum *.jar | sha256sum`. */
 const JARS_SHA256 = 'f3ed1b6d52edfb68152597110f0678748281b8db8af40f3c15958ae0474d95c4';
@@ -15,10 +15,7 @@ let folder: string;
 const environment = () => ({ ...process.env, PATH: `${join(folder, 'bin')}:${process.env['PATH']}` });
 const fetchOptions = () => ({ cacheFolder: join(folder, 'cache'), pins: PINS, environment: environment() });
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
-});
-afterEach(() => {
-  rmSync(folder, { recursive: true });
+  folder = tempDir();
 });
 
 /** Installs a fake `mvn` that runs the script with `$folder` set to the output directory. */

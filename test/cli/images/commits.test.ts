@@ -1,17 +1,17 @@
 /** Tests how git is used to count the commits since the recorded images were baked. */
 
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { beforeAll, expect, test } from '@jest/globals';
 import { commitsSince, committedSources } from '../../../cli/images/commits.ts';
 import { releaseLag } from '../../../cli/images/release-lag.ts';
 import { RELEASE_OF_SOURCES } from '../../../lib/machine/readable-settings.ts';
 import type { Environment, RecordedRelease } from '../../../regions/schema.ts';
 import { LOADTEST, PROD } from '../../support/construct-stack.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 
-let root: string;
+const root = tempDir();
 let first: string;
 
 const git = (...parameters: readonly string[]) => {
@@ -30,11 +30,9 @@ const commit = (file: string) => {
 };
 
 beforeAll(() => {
-  root = mkdtempSync(join(tmpdir(), 'picl-idp-commits-'));
   git('init', '-q');
   first = commit('app/main.ts');
 });
-afterAll(() => rmSync(root, { recursive: true }));
 
 test('counts only commits that change the contents of an image', () => {
   expect(commitsSince(root, first)).toBe(0);

@@ -4,8 +4,7 @@
  */
 
 import { execFile } from 'node:child_process';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { CreateTagsCommand, EC2Client, RegisterImageCommand } from '@aws-sdk/client-ec2';
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals';
@@ -17,18 +16,18 @@ import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../tools/moto
 import { copyFixtureRegions } from '../../fixtures/copy-regions.ts';
 import { FIXTURES } from '../../fixtures/environments.ts';
 import { type ImageBuilder, startImageBuilder } from '../../support/image-builder.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 
 const TEST_TIMEOUT_MS = 120_000;
 const ACCOUNT = '333333333333';
 const FILE = 'regions/recorded-images.json';
 const RELEASES = 'regions/releases';
 
-let root: string;
+const root = tempDir();
 let moto: Moto;
 let imageBuilder: ImageBuilder;
 
 beforeAll(async () => {
-  root = mkdtempSync(join(tmpdir(), 'picl-idp-release-images-'));
   for (const part of ['app', 'cli', 'lib', 'regions', 'package.json', 'package-lock.json'])
     cpSync(join(process.cwd(), part), join(root, part), { recursive: true });
   copyFixtureRegions(root);
@@ -39,7 +38,6 @@ beforeAll(async () => {
 afterAll(async () => {
   await moto?.stop();
   await imageBuilder?.stop();
-  rmSync(root, { recursive: true });
 });
 
 const { service, ring }: RecordedImages = FIXTURES['recorded-images'];

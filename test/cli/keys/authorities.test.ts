@@ -1,10 +1,7 @@
 /** Tests the three-step CA rotation, in which no step may lock out an instance. */
 
 import { X509Certificate } from 'node:crypto';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import { ringLoginSchema } from '../../../app/cassandra/admin/logins.ts';
 import { type NodeSecret, nodeSecretSchema } from '../../../app/cassandra/node/configuration/node-secret.ts';
 import {
@@ -19,6 +16,7 @@ import { openFileStore } from '../../../cli/keys/file-store.ts';
 import type { SecretStore } from '../../../cli/keys/secret-store.ts';
 import { clusterSecrets } from '../../../cli/keys/target.ts';
 import { createClusterSecrets } from '../../../tools/prove/cluster/secrets.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 
 const NODES = [
   { name: 'ring-1', address: '198.18.1.1' },
@@ -34,7 +32,7 @@ let written: string[];
 let oldInstances: readonly string[];
 let pending: string | undefined;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'picl-idp-authorities-'));
+  folder = tempDir();
   await createClusterSecrets({
     secretsFolder: folder,
     regions: [{ nodes: NODES }],
@@ -45,7 +43,6 @@ beforeEach(async () => {
   [oldInstances, pending] = [[], undefined];
   await reload('ring-1', 'ring-2');
 });
-afterEach(() => rm(folder, { recursive: true }));
 
 const named = (name: string) => secrets.find((secret) => secret.name === name) as DeclaredSecret;
 const nodeSecret = (node: string) => store.read(named(`ring-node/${node}`), nodeSecretSchema);

@@ -1,10 +1,7 @@
 /** Tests certificate renewal and password rotation, which must never lose the password that Cassandra uses. */
 
 import { X509Certificate } from 'node:crypto';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import { LoginRefused } from '../../../app/cassandra/admin/connect-error.ts';
 import type { CqlSession, OpenCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
 import { type RingRole, ringLoginOf, ringLoginSchema } from '../../../app/cassandra/admin/logins.ts';
@@ -19,6 +16,7 @@ import { renewSecrets } from '../../../cli/keys/renew.ts';
 import type { SecretStore } from '../../../cli/keys/secret-store.ts';
 import { clusterSecrets } from '../../../cli/keys/target.ts';
 import { createClusterSecrets } from '../../../tools/prove/cluster/secrets.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 
 const NODES = [
   { name: 'ring-1', address: '198.18.1.1' },
@@ -29,7 +27,7 @@ let folder: string;
 let store: SecretStore;
 let secrets: readonly DeclaredSecret[];
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'picl-idp-keys-'));
+  folder = tempDir();
   await createClusterSecrets({
     secretsFolder: folder,
     regions: [{ nodes: NODES }],
@@ -39,7 +37,6 @@ beforeEach(async () => {
   store = openFileStore(folder);
   secrets = clusterSecrets(NODES);
 });
-afterEach(() => rm(folder, { recursive: true }));
 
 const named = (name: string): DeclaredSecret => {
   const found = secrets.find((secret) => secret.name === name);

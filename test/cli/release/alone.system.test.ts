@@ -4,20 +4,9 @@
  */
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
-import {
-  copyFileSync,
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
+import { copyFileSync, cpSync, existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { get as getPlain } from 'node:http';
 import { get as getSecure } from 'node:https';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
@@ -25,6 +14,7 @@ import { openDataFolder } from '../../../app/box/data-folder.ts';
 import { findPorts } from '../../../app/box/ports.ts';
 import { buildRelease } from '../../../cli/release/build.ts';
 import { descendantProcesses } from '../../support/processes.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 import { readUnit } from '../../support/unit-file.ts';
 
 const TEST_TIMEOUT_MS = 60_000;
@@ -32,7 +22,7 @@ const STARTUP_TIMEOUT_MS = 30_000;
 const HOST = 'localhost';
 const COMMIT = '0123456789abcdef0123456789abcdef01234567';
 
-let hostRoot: string;
+const hostRoot = tempDir();
 let release: string;
 let caFile: string;
 let settings: Readonly<Record<string, Readonly<Record<string, string>>>>;
@@ -50,7 +40,6 @@ const commandsOf = (role: string) =>
   );
 
 beforeAll(async () => {
-  hostRoot = mkdtempSync(join(tmpdir(), 'picl-idp-machine-'));
   release = join(hostRoot, 'opt/picl-idp/release');
   const node = join(hostRoot, 'opt/picl-idp/node/bin/node');
   mkdirSync(dirname(node), { recursive: true });
@@ -67,9 +56,8 @@ beforeAll(async () => {
   expect(statSync(join(tls, 'private-key.pem')).mode & 0o777).toBe(0o640);
   await fillSettings(tls);
 }, TEST_TIMEOUT_MS);
-afterAll(async () => {
+afterAll(() => {
   for (const child of children) child.kill('SIGKILL');
-  rmSync(hostRoot, { recursive: true, force: true });
 });
 
 async function fillSettings(tls: string): Promise<void> {

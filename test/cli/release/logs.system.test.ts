@@ -1,10 +1,10 @@
 /** Tests that each service has a log directory that only it can write and that log agents can read. Needs root. */
 
 import { spawnSync } from 'node:child_process';
-import { chmodSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { chmodSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
+import { tempDir } from '../../support/temp-dir.ts';
 import { readUnit, serviceNames, UNITS_FOLDER } from '../../support/unit-file.ts';
 
 /** Low-volume units that log only to the systemd journal. */
@@ -20,10 +20,9 @@ const OTHER_ID = 61_002;
 
 let folder: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-logs-'));
+  folder = tempDir();
   chmodSync(folder, 0o755);
 });
-afterEach(() => rmSync(folder, { recursive: true }));
 
 test.each(serviceNames().filter((name) => !WITHOUT_FOLDER.includes(name)))(
   '%s has its own log directory and sends stdout and stderr to the journal',

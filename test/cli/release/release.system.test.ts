@@ -6,7 +6,6 @@ import {
   cpSync,
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -14,12 +13,12 @@ import {
   utimesSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { beforeAll, expect, test } from '@jest/globals';
 import { buildRelease, type Release } from '../../../cli/release/build.ts';
 import { hashReleaseInputs } from '../../../cli/release/inputs.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 
 const run = promisify(execFile);
 const TEST_TIMEOUT_MS = 180_000;
@@ -32,13 +31,12 @@ const filesBelow = (folder = '') =>
     .map((path) => `${path.slice(folder.length)} ${hash('sha256', readFileSync(path))}`);
 const contentOf = (folder = '') => filesBelow(folder).filter((line) => !line.startsWith('/commit '));
 
-let folder: string;
+const folder = tempDir();
 /** Copies of the sources at different depths outside any repository, with a symlinked node_modules. */
 let roots: readonly string[];
 /** The release of each copy. The first was built over an incomplete release, and the second in a git repository. */
 let built: readonly Release[];
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-release-'));
   roots = ['here', 'else/where/deeper'].map((name) => {
     const root = join(folder, name);
     for (const part of ['app', 'lib/image', 'cli', 'package.json', 'package-lock.json'])
@@ -53,7 +51,6 @@ beforeAll(() => {
   git(roots[1] ?? '', 'commit', '--quiet', '--allow-empty', '--message', 'nothing');
   built = roots.map(build);
 }, TEST_TIMEOUT_MS);
-afterAll(() => rmSync(folder, { recursive: true }));
 
 const build = (root = '') => buildRelease({ root, releases: join(root, 'dist') });
 const git = (root: string, ...parameters: string[]) =>

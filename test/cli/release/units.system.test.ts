@@ -1,11 +1,11 @@
 /** Tests a release's systemd units: validity, hardening, and start and stop behavior. */
 
 import { execFile } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { beforeAll, describe, expect, test } from '@jest/globals';
+import { tempDir } from '../../support/temp-dir.ts';
 import { readUnit, serviceNames, UNITS_FOLDER } from '../../support/unit-file.ts';
 
 const run = promisify(execFile);
@@ -22,9 +22,8 @@ const roleUnit = (role: string) => `picl-idp-${role}.service`;
 const first = (unit: string, setting: string) => readUnit(unit).get(setting)?.[0];
 
 /** A fake root file system with empty files for the programs that the units run. */
-let hostRoot: string;
+const hostRoot = tempDir();
 beforeAll(() => {
-  hostRoot = mkdtempSync(join(tmpdir(), 'picl-idp-units-'));
   for (const program of [
     'opt/picl-idp/node/bin/node',
     'usr/bin/openssl',
@@ -43,7 +42,6 @@ beforeAll(() => {
     writeFileSync(join(hostRoot, system, name), readFileSync(join(system, name)));
   cpSync(UNITS_FOLDER, join(hostRoot, 'etc/systemd/system'), { recursive: true });
 });
-afterAll(() => rmSync(hostRoot, { recursive: true }));
 
 const verify = (...units: readonly string[]) =>
   run('systemd-analyze', ['verify', '--man=no', `--root=${hostRoot}`, ...units]);

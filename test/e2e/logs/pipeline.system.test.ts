@@ -1,8 +1,7 @@
 /** Tests log delivery from service processes to OpenSearch while each component is killed. */
 
 import '../../fixtures/mock-regions.ts';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { logsOfEnvironmentsCommand } from '../../../cli/logs/command.ts';
@@ -14,6 +13,7 @@ import { type LogRouterProcess, queueProgress, startLogRouter } from '../../supp
 import { OPENSEARCH_START_TIMEOUT_MS } from '../../support/opensearch.ts';
 import { SEED } from '../../support/seed.ts';
 import { startTcpBalancer, type TcpBalancer } from '../../support/tcp-balancer.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 import { until } from '../../support/until.ts';
 import { type LogMachine, makeLogMachine } from './log-machine.ts';
 
@@ -30,7 +30,7 @@ const LONG_CHARACTERS = 8000;
 const POLL_OPTIONS = { msMax: 300_000, everyMs: 50 };
 const TEST_TIMEOUT_MS = 1_800_000;
 
-let folder: string;
+const folder = tempDir();
 let certificate: string;
 let search: OpenSearch | undefined;
 let searchAddress: TcpBalancer;
@@ -58,7 +58,6 @@ const endRouter = async (router: number, signal: 'SIGTERM' | 'SIGKILL') => {
 };
 
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-pipeline-'));
   await unpackPrograms();
   await startSearch();
   await runInProcess([logsOfEnvironmentsCommand()], ['logs', 'init', 'prod', '--url', search?.url ?? '']);
@@ -83,7 +82,6 @@ afterAll(async () => {
   balancer?.close();
   searchAddress?.close();
   await killSearch();
-  rmSync(folder, { recursive: true });
 });
 
 const queues = () => [0, 1].map((router) => queueProgress(queueOf(router)));

@@ -1,24 +1,22 @@
 /** Tests the Image Builder templates, including what happens when an image changes or its stack is deleted. */
 
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { beforeAll, describe, expect, test } from '@jest/globals';
 import { Stack } from 'aws-cdk-lib';
 import { Match, Template } from 'aws-cdk-lib/assertions';
 import { BakedImage, ImagePipeline } from '../../../lib/image/image-build.ts';
 import { imagesOf, type MachineImage } from '../../../lib/image/machine-image.ts';
 import { emptyApp, LOADTEST } from '../../support/construct-stack.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 
 const NETWORK = { subnetId: 'subnet-0123456789abcdef0', securityGroupId: 'sg-0123456789abcdef0' };
 
-let folder: string;
+const folder = tempDir();
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-image-build-'));
   mkdirSync(join(folder, 'release'));
   writeFileSync(join(folder, 'release/release.json'), '{}\n');
 });
-afterAll(() => rmSync(folder, { recursive: true }));
 
 const release = (digit = 'a') => ({ folder: join(folder, 'release'), contentHash: digit.repeat(64) });
 

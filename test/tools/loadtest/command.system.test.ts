@@ -2,18 +2,17 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, test } from '@jest/globals';
+import { expect, test } from '@jest/globals';
 import { runningCommands } from '../../../cli/processes.ts';
 import type { LoadTestResult } from '../../../tools/loadtest/result.ts';
 import { startBox } from '../../support/box.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 import { until } from '../../support/until.ts';
 
 const RUN_MS_MAX = 240_000;
-const folder = mkdtempSync(join(tmpdir(), 'loadtest-command-'));
-afterAll(() => rmSync(folder, { recursive: true, force: true }));
+const folder = tempDir();
 
 /** The command's temporary files go to a folder of its own, by which its processes are found too. */
 function start(...args: string[]) {

@@ -1,7 +1,6 @@
 /** The load test report in Chromium, opened from a file. */
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals';
@@ -10,6 +9,7 @@ import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
 import { renderReport } from '../../../tools/loadtest/report/render.ts';
 import type { LoadTestResult } from '../../../tools/loadtest/result.ts';
 import { hasBrowser, startBareBrowser } from '../../support/browser.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 import { emptyResult, lostZoneResult, MARKUP, withMarkup } from './report-fixture.ts';
 
 (hasBrowser() ? describe : describe.skip)('the load test report', () => {
@@ -19,7 +19,7 @@ import { emptyResult, lostZoneResult, MARKUP, withMarkup } from './report-fixtur
   const problems: string[] = [];
 
   beforeAll(async () => {
-    folder = mkdtempSync(join(tmpdir(), 'loadtest-report-'));
+    folder = tempDir();
     browser = await startBareBrowser();
   });
   afterEach(async () => {
@@ -28,7 +28,6 @@ import { emptyResult, lostZoneResult, MARKUP, withMarkup } from './report-fixtur
   });
   afterAll(async () => {
     await browser?.close();
-    rmSync(folder, { recursive: true, force: true });
   });
 
   async function open(results: readonly LoadTestResult[], options: BrowserContextOptions = {}): Promise<Page> {

@@ -1,10 +1,9 @@
 /** What happens before and after the load: options, profiles, the guards of targets, faults and cleanups. */
 
 import '../../fixtures/mock-regions.ts';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, jest, test } from '@jest/globals';
+import { describe, expect, jest, test } from '@jest/globals';
 import { explain } from '../../../app/cli/explain.ts';
 import { withRunContext } from '../../../tools/loadtest/context.ts';
 import { injectFaults } from '../../../tools/loadtest/faults.ts';
@@ -14,9 +13,9 @@ import { runLoadTest } from '../../../tools/loadtest/run.ts';
 import { chooseTarget } from '../../../tools/loadtest/targets/choose.ts';
 import { checkDeletion } from '../../../tools/loadtest/targets/environment.ts';
 import { fixtureEnvironment } from '../../fixtures/environments.ts';
+import { tempDir } from '../../support/temp-dir.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'loadtest-setup-'));
-afterAll(() => rmSync(folder, { recursive: true }));
+const folder = tempDir();
 
 describe('options', () => {
   test('durations', () => {

@@ -1,10 +1,10 @@
 /** Tests the sidecar's error messages and exit codes, which indicate whether a retry can help. */
 
 import { spawnSync } from 'node:child_process';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
+import { tempDir } from '../../../support/temp-dir.ts';
 import { nodeSecret } from './configuration/node.ts';
 import { RING_NODE } from './settings.ts';
 
@@ -12,12 +12,11 @@ const WRONG_SETTINGS = 78;
 
 let folder: string;
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'picl-idp-main-'));
+  folder = tempDir();
   await mkdir(join(folder, 'conf'));
   await mkdir(join(folder, 'data'));
   await writeFile(join(folder, 'data/join-mode'), 'new\n');
 });
-afterEach(() => rm(folder, { recursive: true }));
 
 function render(settings: Readonly<Record<string, string>> = {}) {
   const environment = {

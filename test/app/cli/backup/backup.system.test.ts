@@ -3,8 +3,6 @@
  * backup.
  */
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
@@ -12,6 +10,7 @@ import { startBox, type TestBox } from '../../../support/box.ts';
 import { piclIdp } from '../../../support/cli/picl-idp.ts';
 import { hasFirefox, type TestFirefox } from '../../../support/firefox.ts';
 import { signIn, signUp, startSyncingFirefox, syncs } from '../../../support/syncing-firefox.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 
 const STEP_MS = 400_000;
 const READY_MS_MAX = 180_000;
@@ -32,7 +31,7 @@ const ALL = [FROM_LOST_CLIENT, RENAMED_AFTERWARDS, SENT_AFTERWARDS];
   let folder: string;
   let file: string;
   beforeAll(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'picl-idp-backup-'));
+    folder = tempDir();
     file = join(folder, 'box.tar.gz');
     box = await startBox({ readyMsMax: READY_MS_MAX });
     await signUp(box, ANA);
@@ -52,7 +51,6 @@ const ALL = [FROM_LOST_CLIENT, RENAMED_AFTERWARDS, SENT_AFTERWARDS];
   afterAll(async () => {
     await Promise.all([survivor?.stop(), next?.stop()]);
     await box?.stop();
-    await rm(folder, { recursive: true, force: true });
   }, STEP_MS);
 
   /** Restores the backup and restarts the box on the same ports. */

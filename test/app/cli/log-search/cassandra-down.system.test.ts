@@ -1,25 +1,23 @@
 /** Tests that the runbook's log commands find the cause of a sign-up that fails because Cassandra is down. */
 
 import { mkdirSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { findPorts } from '../../../../app/box/ports.ts';
 import { logsCommand } from '../../../../app/cli/log-search/command.ts';
 import { runInProcess } from '../../../support/cli/picl-idp.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 import { prepareWithoutCassandra, startWithoutCassandra } from '../../../support/without-cassandra.ts';
 import { commandsIn, runbookEntry, toFileSearch } from './support/documented-commands.ts';
 
 const START_MS = 120_000;
 const SIGN_UP = { email: 'ada@example.org', authPW: 'ab'.repeat(32) };
 
-let folder = '';
+const folder = tempDir();
 let logs = '';
 const services: ReturnType<typeof startWithoutCassandra>[] = [];
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
   await prepareWithoutCassandra(folder);
   logs = join(folder, 'logs');
   // On an instance, systemd creates these directories.
@@ -36,9 +34,8 @@ beforeAll(async () => {
   );
   await Promise.all(services.map((service) => service.url));
 }, START_MS);
-afterAll(async () => {
+afterAll(() => {
   for (const { child } of services) child.kill('SIGKILL');
-  await rm(folder, { recursive: true });
 });
 
 test('the runbook entry for webhead errors leads to the unreachable Cassandra nodes', async () => {

@@ -1,11 +1,11 @@
 /** Tests that every documented log search command matches at least one sample line. */
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { beforeAll, expect, test } from '@jest/globals';
 import { logsCommand } from '../../../../app/cli/log-search/command.ts';
 import { runInProcess } from '../../../support/cli/picl-idp.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 import { sampleLines } from './sample-lines.ts';
 import { commandsIn, toFileSearch } from './support/documented-commands.ts';
 
@@ -22,15 +22,13 @@ const RARE_LINES = [
   { service: 'keysigner', level: 50, lostLines: 12, msg: 'log lines were dropped because they could not be written' },
 ];
 
-let folder: string;
+const folder = tempDir();
 beforeAll(() => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
   const time = new Date().toISOString();
   const rare = RARE_LINES.map((line, index) => ({ time, id: `rare-${index}`, pid: 1, ...line }));
   const lines = [...sampleLines(Date.now()), ...rare].map((line) => `${JSON.stringify(line)}\n`);
   writeFileSync(join(folder, '20261222T101500123Z-1.log'), lines.join(''));
 });
-afterAll(() => rmSync(folder, { recursive: true }));
 
 test("the runbook's log commands are extracted", () => expect(commands.length).toBeGreaterThan(15));
 

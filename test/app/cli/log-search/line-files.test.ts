@@ -1,13 +1,13 @@
 /** Tests `picl-idp logs` on the log files of a box or an instance. */
 
-import { appendFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { beforeEach, describe, expect, test } from '@jest/globals';
 import { logsCommand } from '../../../../app/cli/log-search/command.ts';
 import type { Line } from '../../../../app/cli/log-search/line.ts';
 import { openLineFiles } from '../../../../app/cli/log-search/line-files.ts';
 import { piclIdp, runInProcess } from '../../../support/cli/picl-idp.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
 import { COUNTS, QUERIES, sampleLines, wordsOf } from './sample-lines.ts';
 
@@ -18,9 +18,8 @@ const OTHER_FILE = '20261222T101600000Z-4712.log';
 
 let folder: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
+  folder = tempDir();
 });
-afterEach(() => rmSync(folder, { recursive: true }));
 
 /** Writes the sample lines, one file per service. */
 function writeSample(now = Date.now()) {

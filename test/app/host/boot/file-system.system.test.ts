@@ -3,14 +3,14 @@
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { createReadStream, readFileSync } from 'node:fs';
-import { mkdtemp, open, rm, symlink, truncate } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { open, symlink, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
-import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
+import { describe, expect, test } from '@jest/globals';
 import { findWrittenBlock, readRange } from '../../../../app/host/boot/blank-device.ts';
 import { ensureFileSystem, waitForDevice } from '../../../../app/host/boot/file-system.ts';
 import { writeNewVolume } from '../../../../tools/rehearse/instances/volume-files.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 import { blankDisk, nameDevice } from './rig.ts';
 
 const MEBIBYTE = 1_048_576;
@@ -32,11 +32,7 @@ const ATARI_OFFSET = 450;
 const PARTITION_TABLE = Buffer.from(`0000000083000000${'00080000'.repeat(2)}${'00'.repeat(48)}55aa`, 'hex');
 const SYSTEM_PATH = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin' };
 
-let folder = '';
-beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
-});
-afterAll(() => rm(folder, { recursive: true }));
+const folder = tempDir();
 
 describe('a new volume gets XFS once', () => {
   const SIZE = 320 * MEBIBYTE;

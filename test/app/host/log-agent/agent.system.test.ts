@@ -1,8 +1,7 @@
 /** Tests the real rsyslogd, with its generated configuration, against a test RELP server. */
 
-import { appendFileSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { cleanLogs } from '../../../../app/host/log-agent/cleaner.ts';
@@ -12,6 +11,7 @@ import { readPositions } from '../../../../app/host/log-agent/positions.ts';
 import { restartStalledAgent } from '../../../../app/host/log-agent/stalled-agent.ts';
 import { DAY_MS, MINUTE_MS } from '../../../../app/platform/durations.ts';
 import type { Log } from '../../../../app/platform/log.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
 import { envelopeOf, type RelpServer } from './relp-server.ts';
 import {
@@ -41,14 +41,13 @@ let secret: string;
 const servers: RelpServer[] = [];
 const agents: Agent[] = [];
 beforeEach(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-log-agent-'));
+  folder = tempDir();
   folders = makeFolders(folder);
   secret = await ca.writeAgentSecret(folder);
 });
 afterEach(async () => {
   await Promise.all(agents.splice(0).map((agent) => agent.end('SIGKILL')));
   await Promise.all(servers.splice(0).map((server) => server.close()));
-  rmSync(folder, { recursive: true });
 });
 afterAll(() => {
   expect([agents, servers]).toEqual([[], []]);

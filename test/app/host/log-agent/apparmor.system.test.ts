@@ -1,12 +1,12 @@
 /** Validates the log agent's AppArmor rules with apparmor_parser. */
 
 import { execFile } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { beforeAll, expect, test } from '@jest/globals';
 import { LOG_FOLDERS } from '../../../../app/host/log-agent/folders.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 import { APPARMOR_FOLDER, APPARMOR_PARSER, PROGRAM_ENVIRONMENT, UNPACK_TIMEOUT_MS, unpackPrograms } from './rig.ts';
 
 const run = promisify(execFile);
@@ -22,12 +22,11 @@ profile rsyslogd /usr/sbin/rsyslogd {
 let folder: string;
 beforeAll(async () => {
   await unpackPrograms();
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-apparmor-'));
+  folder = tempDir();
   cpSync(APPARMOR_FOLDER, folder, { recursive: true });
   mkdirSync(join(folder, 'rsyslog.d'));
   writeFileSync(join(folder, 'usr.sbin.rsyslogd'), PROFILE);
 }, UNPACK_TIMEOUT_MS);
-afterAll(() => rmSync(folder, { recursive: true }));
 
 /** Parses the profile with the given rules, without loading it into the kernel. */
 function parse(rule: string, ...options: readonly string[]) {

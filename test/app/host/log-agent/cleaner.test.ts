@@ -2,14 +2,14 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
+import { beforeEach, describe, expect, test } from '@jest/globals';
 import { cleanLogs, segmentsToDelete } from '../../../../app/host/log-agent/cleaner.ts';
 import type { Segment } from '../../../../app/host/log-agent/segments.ts';
 import { HOUR_MS } from '../../../../app/platform/durations.ts';
 import type { Log } from '../../../../app/platform/log.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 
 const MIB = 2 ** 20;
 const NOW = Date.UTC(2026, 11, 22, 10);
@@ -85,13 +85,12 @@ describe('the cleaner', () => {
   let folders: Parameters<typeof cleanLogs>[0]['folders'];
   let logged: unknown[];
   beforeEach(() => {
-    folder = mkdtempSync(join(tmpdir(), 'picl-idp-cleaner-'));
+    folder = tempDir();
     folders = { segments: join(folder, 'logs'), positions: join(folder, 'notes'), configuration: folder };
     mkdirSync(join(folder, 'logs/webhead'), { recursive: true });
     mkdirSync(folders.positions);
     logged = [];
   });
-  afterEach(() => rmSync(folder, { recursive: true }));
 
   const log = { error: (fields: unknown) => logged.push(fields) } as unknown as Log;
   const left = () => readdirSync(join(folder, 'logs/webhead')).toSorted();

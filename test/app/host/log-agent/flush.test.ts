@@ -1,11 +1,11 @@
 /** Tests the log agent's flush at shutdown, and its systemd stop order. */
 
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import { waitUntilSent } from '../../../../app/host/log-agent/flush.ts';
 import type { LogFolders } from '../../../../app/host/log-agent/folders.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 import { readUnit, serviceNames } from '../../../support/unit-file.ts';
 
 const AGENT = readUnit('picl-idp-log-agent.service');
@@ -13,12 +13,11 @@ const AGENT = readUnit('picl-idp-log-agent.service');
 let folder: string;
 let folders: LogFolders;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-last-lines-'));
+  folder = tempDir();
   folders = { segments: join(folder, 'logs'), positions: join(folder, 'notes'), configuration: folder };
   mkdirSync(join(folders.segments, 'webhead'), { recursive: true });
   mkdirSync(folders.positions);
 });
-afterEach(() => rmSync(folder, { recursive: true }));
 
 const segment = () => join(folders.segments, 'webhead/20261221T101500123Z-7.log');
 const markSent = (bytes: number) =>

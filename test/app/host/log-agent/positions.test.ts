@@ -1,19 +1,18 @@
 /** Tests rewinding the agent's read offsets, which makes it resend unacknowledged lines. */
 
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import { readPositions, rewindPositions } from '../../../../app/host/log-agent/positions.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 
 let folder: string;
 let segment: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-positions-'));
+  folder = tempDir();
   segment = join(folder, '1.log');
   mkdirSync(join(folder, 'notes'));
 });
-afterEach(() => rmSync(folder, { recursive: true }));
 
 const writeState = (text: string, name = 'imfile-state:17') => writeFileSync(join(folder, 'notes', name), text);
 const saveOffset = (offset: number) =>

@@ -1,23 +1,21 @@
 /** Tests the keysigner process: startup, shutdown and error reporting. */
 
 import { type ChildProcess, fork } from 'node:child_process';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { SECRET } from '../../../support/keysigner.ts';
 import { RFC_KEY_SET } from '../../../support/rfc7515-key.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 
-let folder = '';
+const folder = tempDir();
 const children: ChildProcess[] = [];
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
   await writeFile(join(folder, 'pair.json'), JSON.stringify({ current: SECRET }), { mode: 0o600 });
   await writeFile(join(folder, 'keys.json'), JSON.stringify(RFC_KEY_SET), { mode: 0o600 });
 });
-afterAll(async () => {
+afterAll(() => {
   for (const child of children) child.kill('SIGKILL');
-  await rm(folder, { recursive: true });
 });
 
 const settings = () => ({

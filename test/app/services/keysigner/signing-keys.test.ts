@@ -1,12 +1,12 @@
 /** Tests the in-memory signing backend and its key validation. */
 
 import { generateKeyPairSync } from 'node:crypto';
-import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { chmod, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from '@jest/globals';
 import { readSigningKeys, signingKeysInMemory } from '../../../../app/services/keysigner/signing-keys.ts';
 import { RFC_KEY_SET, RFC_SIGNATURE } from '../../../support/rfc7515-key.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 
 const [current] = RFC_KEY_SET.keys;
 if (current === undefined) throw new RangeError('the set has one key');
@@ -47,19 +47,15 @@ test('rejects a short key even if it is only published', () => {
 });
 
 test('reads only an owner-only key file, and reports errors without key material', async () => {
-  const folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
+  const folder = tempDir();
   const file = join(folder, 'keys.json');
-  try {
-    await writeFile(file, JSON.stringify(RFC_KEY_SET), { mode: 0o600 });
-    expect((await readSigningKeys(`file:${file}`)).kid()).toBe('rfc7515-a2');
-    await chmod(file, 0o644);
-    await expect(readSigningKeys(`file:${file}`)).rejects.toThrow('has mode 644, allowed: 600 or 400');
-    await chmod(file, 0o600);
-    await writeFile(file, JSON.stringify({ keys: [{ ...current, state: 'next' }] }));
-    await expect(readSigningKeys(`file:${file}`)).rejects.toThrow(/does not match its schema: keys \(custom\)$/);
-    await writeFile(file, current.privateKeyPem ?? '');
-    await expect(readSigningKeys(`file:${file}`)).rejects.toThrow(/keys\.json is not JSON: expected /);
-  } finally {
-    await rm(folder, { recursive: true });
-  }
+  await writeFile(file, JSON.stringify(RFC_KEY_SET), { mode: 0o600 });
+  expect((await readSigningKeys(`file:${file}`)).kid()).toBe('rfc7515-a2');
+  await chmod(file, 0o644);
+  await expect(readSigningKeys(`file:${file}`)).rejects.toThrow('has mode 644, allowed: 600 or 400');
+  await chmod(file, 0o600);
+  await writeFile(file, JSON.stringify({ keys: [{ ...current, state: 'next' }] }));
+  await expect(readSigningKeys(`file:${file}`)).rejects.toThrow(/does not match its schema: keys \(custom\)$/);
+  await writeFile(file, current.privateKeyPem ?? '');
+  await expect(readSigningKeys(`file:${file}`)).rejects.toThrow(/keys\.json is not JSON: expected /);
 });

@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { closeSync, constants, openSync, readdirSync, readlinkSync, readSync } from 'node:fs';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { pino } from 'pino';
@@ -14,6 +14,7 @@ import { createRequestSigner } from '../../../../app/services/log-router/aws-req
 import { openQueue, type Queue } from '../../../../app/services/log-router/queue/open-queue.ts';
 import type { QueueReader } from '../../../../app/services/log-router/queue/reader.ts';
 import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
 import { type FakeS3, linesOf, startFakeS3 } from './fake-s3.ts';
 import { envelope } from './line-sender.ts';
@@ -29,7 +30,7 @@ let stop: () => Promise<void>;
 let now = 0;
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(memoryTmpdir(), 'picl-idp-archive-'));
+  folder = tempDir(memoryTmpdir());
   s3 = await startFakeS3();
   now = at('10:15:00');
   await start();
@@ -38,7 +39,6 @@ beforeEach(async () => {
 afterEach(async () => {
   await stop();
   s3.close();
-  await rm(folder, { recursive: true });
 });
 
 interface StartOptions {

@@ -1,16 +1,17 @@
 /** Tests the log router's RELP server. */
 
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals';
+import { afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { pino } from 'pino';
 import { listenForLines } from '../../../../app/services/log-router/line-server.ts';
 import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
 import { type LogIdentities, makeIdentities, openSender, writeIdentity } from './line-sender.ts';
 
-let folder = '';
+const folder = tempDir(memoryTmpdir());
 let ours: LogIdentities;
 let server: Awaited<ReturnType<typeof listenForLines>>;
 let stored: string[] = [];
@@ -20,10 +21,8 @@ const logged = () => lines.join('');
 let mayStore = Promise.resolve();
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(memoryTmpdir(), 'picl-idp-lines-'));
   ours = await makeIdentities(folder);
 });
-afterAll(() => rm(folder, { recursive: true }));
 
 beforeEach(async () => {
   stored = [];

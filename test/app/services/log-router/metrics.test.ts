@@ -1,13 +1,12 @@
 /** Tests the CloudWatch metrics that the router extracts from logs and reports about itself. */
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { join } from 'node:path';
 import type { MetricDatum } from '@aws-sdk/client-cloudwatch';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { pino } from 'pino';
 import { type PutMetrics, sendMetrics } from '../../../../app/services/log-router/metrics/send-metrics.ts';
 import { openQueue, type Queue } from '../../../../app/services/log-router/queue/open-queue.ts';
 import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
 import { envelope } from './line-sender.ts';
 
@@ -25,7 +24,7 @@ let put: PutMetrics;
 let stop: () => Promise<void>;
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(memoryTmpdir(), 'picl-idp-metrics-'));
+  folder = tempDir(memoryTmpdir());
   calls = [];
   failures = 0;
   now = NOW;
@@ -60,7 +59,6 @@ beforeEach(async () => {
 
 afterEach(async () => {
   await stop();
-  await rm(folder, { recursive: true });
 });
 
 const line = (fields: object, seconds = 0) =>

@@ -1,7 +1,7 @@
 /** Tests the log router's disk queue. */
 
 import { rmSync } from 'node:fs';
-import { appendFile, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { appendFile, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { pino } from 'pino';
@@ -11,19 +11,19 @@ import { openQueue, type Queue } from '../../../../app/services/log-router/queue
 import { positionFile } from '../../../../app/services/log-router/queue/position-file.ts';
 import { createReader, type QueueReader } from '../../../../app/services/log-router/queue/reader.ts';
 import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 
 const MIB = 2 ** 20;
 const log = pino({ level: 'silent' });
 let folder = '';
 const open: Queue[] = [];
 
-beforeEach(async () => {
-  folder = await mkdtemp(join(memoryTmpdir(), 'picl-idp-queue-'));
+beforeEach(() => {
+  folder = tempDir(memoryTmpdir());
 });
 
 afterEach(async () => {
   for (const queue of open.splice(0)) await queue.close();
-  await rm(folder, { recursive: true });
 });
 
 async function openHere({ bytesMax = 1000 * MIB, spaceMsMax = 60_000, now = Date.now } = {}): Promise<Queue> {

@@ -1,6 +1,6 @@
 /** Tests delivery from the queue to an OpenSearch that is overloaded, failing or rejecting lines. */
 
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { pino } from 'pino';
@@ -12,6 +12,7 @@ import { createDelivery } from '../../../../app/services/log-router/search/deliv
 import { createRefusedLines, type RefusedLines } from '../../../../app/services/log-router/search/refused-lines.ts';
 import { sendToSearch } from '../../../../app/services/log-router/search/send-to-search.ts';
 import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
 import { type FakeSearch, startFakeSearch } from './fake-search.ts';
 import { envelope } from './line-sender.ts';
@@ -29,7 +30,7 @@ let refused: RefusedLines;
 let stop: () => Promise<void>;
 
 beforeEach(async () => {
-  folder = await mkdtemp(join(memoryTmpdir(), 'picl-idp-search-'));
+  folder = tempDir(memoryTmpdir());
   search = await startFakeSearch();
   queue = await openQueue({ folder, bytesMax: 1e9, now: () => NOW, log });
   reader = await queue.openReader('search');
@@ -45,7 +46,6 @@ afterEach(async () => {
   await queue.close();
   await retryQueue.close();
   search.close();
-  await rm(folder, { recursive: true });
 });
 
 function start(): () => Promise<void> {

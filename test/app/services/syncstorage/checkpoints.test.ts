@@ -1,6 +1,6 @@
 /** The backlog that a backup leaves in the write-ahead log is checkpointed by a thread, not by the next commit. */
 
-import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, test } from '@jest/globals';
@@ -9,10 +9,11 @@ import { startCheckpoints } from '../../../../app/services/syncstorage/store/che
 import { createCleaner } from '../../../../app/services/syncstorage/store/cleaner.ts';
 import { openRecords } from '../../../../app/services/syncstorage/store/database.ts';
 import { memoryTmpdir } from '../../../support/memory-tmpdir.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 import { until } from '../../../support/until.ts';
 
 test('commits stop checkpointing while the backlog is large, resume once it is gone, and the log shrinks', async () => {
-  const folder = mkdtempSync(join(memoryTmpdir(), 'picl-idp-checkpoints-'));
+  const folder = tempDir(memoryTmpdir());
   const file = join(folder, 'records.sqlite');
   const database = openRecords(file);
   const checkpoints = startCheckpoints(database, pino({ enabled: false }));
@@ -29,28 +30,23 @@ test('commits stop checkpointing while the backlog is large, resume once it is g
   } finally {
     await checkpoints.stop();
     database.close();
-    rmSync(folder, { recursive: true });
   }
 });
 
 test('the cleaner truncates the file by 2 MiB at a time, also after a backup', () => {
-  const folder = mkdtempSync(join(memoryTmpdir(), 'picl-idp-checkpoints-'));
+  const folder = tempDir(memoryTmpdir());
   const file = join(folder, 'records.sqlite');
-  try {
-    using database = openRecords(file);
-    database.exec('INSERT INTO probe (id, filler) VALUES (1, zeroblob(12000000)); DELETE FROM probe');
-    const { clean } = createCleaner(database, () => 0);
-    {
-      using snapshot = new DatabaseSync(file, { readOnly: true });
-      snapshot.exec('BEGIN; SELECT count(*) FROM sqlite_schema');
-      while (clean());
-    }
-    const sizes = [statSync(file).size];
-    while (clean()) sizes.push(statSync(file).size);
-    const truncations = sizes.slice(1).map((size, index) => (sizes[index] ?? 0) - size);
-    const mebibytes = truncations.filter((bytes) => bytes > 0).map((bytes) => Math.round(bytes / 1_048_576));
-    expect(mebibytes).toEqual([2, 2, 2, 2, 2]);
-  } finally {
-    rmSync(folder, { recursive: true });
+  using database = openRecords(file);
+  database.exec('INSERT INTO probe (id, filler) VALUES (1, zeroblob(12000000)); DELETE FROM probe');
+  const { clean } = createCleaner(database, () => 0);
+  {
+    using snapshot = new DatabaseSync(file, { readOnly: true });
+    snapshot.exec('BEGIN; SELECT count(*) FROM sqlite_schema');
+    while (clean());
   }
+  const sizes = [statSync(file).size];
+  while (clean()) sizes.push(statSync(file).size);
+  const truncations = sizes.slice(1).map((size, index) => (sizes[index] ?? 0) - size);
+  const mebibytes = truncations.filter((bytes) => bytes > 0).map((bytes) => Math.round(bytes / 1_048_576));
+  expect(mebibytes).toEqual([2, 2, 2, 2, 2]);
 });

@@ -1,13 +1,12 @@
 /** Long writes run in short steps, and are still atomic: for readers, after a crash, and in a snapshot. */
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals';
 import { createBatches } from '../../../../app/services/syncstorage/store/batches.ts';
 import { prepareCommitStep } from '../../../../app/services/syncstorage/store/commits.ts';
 import { openRecords } from '../../../../app/services/syncstorage/store/database.ts';
 import { createStorageWriter } from '../../../../app/services/syncstorage/store/writer.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 import { openStorageService, type SendRequest, START, type StorageService } from './support/storage-service.ts';
 
 const TABS = { uid: 7, collection: 'tabs' };
@@ -19,11 +18,10 @@ let folder: string;
 beforeEach(() => {
   service = openStorageService();
   ask = service.user(7);
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-commits-'));
+  folder = tempDir();
 });
 afterEach(async () => {
   await service.close();
-  rmSync(folder, { recursive: true });
 });
 
 const now = () => service.clock.ms / 10;

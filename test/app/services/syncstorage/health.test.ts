@@ -1,21 +1,19 @@
 /** The health check of the storage service fails when uploads would. */
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { createStorageHealth } from '../../../../app/services/syncstorage/store/health.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 import { openStorageService, type StorageService } from './support/storage-service.ts';
 
 let folder: string;
 let service: StorageService;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-health-'));
+  folder = tempDir();
   service = openStorageService({ file: join(folder, 'records.sqlite') });
 });
 afterEach(async () => {
   await service.close();
-  rmSync(folder, { recursive: true });
 });
 
 test('it fails while less than 8 MiB are free', () => {

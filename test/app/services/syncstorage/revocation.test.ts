@@ -1,7 +1,5 @@
 /** What the storage service rejects although the Hawk MAC is right: another body than the signed one, and uploads of revoked uids. */
 
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import type { FastifyRequest } from 'fastify';
@@ -11,6 +9,7 @@ import { hawkMac, hawkPayloadHash } from '../../../../app/platform/hawk/mac.ts';
 import { createAuthentication } from '../../../../app/services/syncstorage/authentication.ts';
 import { openRecords } from '../../../../app/services/syncstorage/store/database.ts';
 import { createRevokedUsers } from '../../../../app/services/syncstorage/store/revoked-users.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 import {
   authorizationOf,
   NODE,
@@ -91,15 +90,11 @@ test('a revocation frees the open batches of its uid, and is forgotten once no t
 });
 
 test.each([true, false])('a restore keeps later revocations if it keeps the accounts: %s', (keepsAccounts) => {
-  const folder = mkdtempSync(join(tmpdir(), 'picl-idp-revocation-'));
-  try {
-    const [file, newerFile] = [join(folder, 'backup.sqlite'), join(folder, 'newer.sqlite')];
-    revokedUsers().add([7]);
-    service.database.prepare('VACUUM INTO ?').run(newerFile);
-    prepareRestoredRecords({ file, newerFile, keepsAccounts, users: [], now: START / 10 });
-    using restored = openRecords(file);
-    expect(createRevokedUsers(restored, () => START / 10).has(7)).toBe(keepsAccounts);
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+  const folder = tempDir();
+  const [file, newerFile] = [join(folder, 'backup.sqlite'), join(folder, 'newer.sqlite')];
+  revokedUsers().add([7]);
+  service.database.prepare('VACUUM INTO ?').run(newerFile);
+  prepareRestoredRecords({ file, newerFile, keepsAccounts, users: [], now: START / 10 });
+  using restored = openRecords(file);
+  expect(createRevokedUsers(restored, () => START / 10).has(7)).toBe(keepsAccounts);
 });

@@ -1,9 +1,8 @@
 /** Tests connecting to real Cassandra with correct settings, and the diagnosis of each wrong setting. */
 
 import { randomBytes } from 'node:crypto';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, expect, test } from '@jest/globals';
@@ -16,6 +15,7 @@ import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.t
 import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../../tools/prove/cluster/use-cluster.ts';
 import { describeRing } from '../../../support/cassandra/describe-ring.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 
 const READ = 'SELECT uid, created_at, dead_at, WRITETIME(uid) AS written_at FROM picl.sessions WHERE stored_id = ?';
 const WRITE = 'INSERT INTO picl.sessions (stored_id, uid, created_at) VALUES (?, ?, ?) USING TTL 60 AND TIMESTAMP ?';
@@ -32,11 +32,10 @@ describeRing('connecting to Cassandra', () => {
 
   beforeAll(async () => {
     cluster = await useTestCluster();
-    folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
+    folder = tempDir();
   }, CLUSTER_WAIT_TIMEOUT_MS);
   afterAll(async () => {
     await cluster?.close();
-    await rm(folder, { recursive: true, force: true });
   });
   afterEach(async () => {
     for (const client of clients.splice(0)) await client.close();

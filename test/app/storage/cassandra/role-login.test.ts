@@ -1,12 +1,12 @@
 /** Tests that a service reloads its Cassandra credentials during a rotation. */
 
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import driver from 'cassandra-driver';
 import type { Log } from '../../../../app/platform/log.ts';
 import { openRoleLogin, type RoleLogin } from '../../../../app/storage/cassandra/role-login.ts';
+import { tempDir } from '../../../support/temp-dir.ts';
 
 const NODE = '198.18.1.1:9042';
 const OTHER_NODE = '198.18.1.2:9042';
@@ -23,12 +23,11 @@ const UNTRUSTED = Object.assign(new Error('unable to verify the first certificat
 let folder: string;
 let lines: string[];
 let now: number;
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'picl-idp-role-'));
+beforeEach(() => {
+  folder = tempDir();
   lines = [];
   now = 0;
 });
-afterEach(() => rm(folder, { recursive: true }));
 
 const caPem = (name: string) => `-----BEGIN CERTIFICATE-----\n${name}`;
 const write = (password: string, { file = 'webhead.json', by = 'first' } = {}) =>

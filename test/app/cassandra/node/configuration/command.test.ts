@@ -1,10 +1,9 @@
 /** Tests `configuration render`, `show` and `correct` without a running Cassandra. */
 
 import { readFileSync } from 'node:fs';
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeAll, beforeEach, expect, test } from '@jest/globals';
+import { beforeAll, beforeEach, expect, test } from '@jest/globals';
 import { pino } from 'pino';
 import { readRingNodeConfig } from '../../../../../app/cassandra/node/config.ts';
 import { configurationCommand } from '../../../../../app/cassandra/node/configuration/command.ts';
@@ -13,6 +12,7 @@ import { clearJoinMode, writeJoinMode } from '../../../../../app/cassandra/node/
 import type { NodeSecret } from '../../../../../app/cassandra/node/configuration/node-secret.ts';
 import { configurationDrift } from '../../../../../app/cassandra/node/configuration/own-configuration.ts';
 import { DAY_MS } from '../../../../../app/platform/durations.ts';
+import { tempDir } from '../../../../support/temp-dir.ts';
 import { RING_NODE } from '../settings.ts';
 import { nodeSecret } from './node.ts';
 
@@ -31,7 +31,7 @@ beforeAll(async () => {
   secret = await nodeSecret(RING_NODE.RING_NODE_ADDRESS, NOW);
 });
 beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'picl-idp-command-'));
+  folder = tempDir();
   await mkdir(join(folder, 'conf'), { mode: 0o750 });
   await writeFile(join(folder, 'secret.json'), JSON.stringify(secret), { mode: 0o600 });
   await mkdir(join(folder, 'data'));
@@ -47,7 +47,6 @@ beforeEach(async () => {
     RING_NODE_SECRET: `file:${join(folder, 'secret.json')}`,
   };
 });
-afterEach(() => rm(folder, { recursive: true }));
 
 async function run(parameters: readonly string[], options: { now?: number; settings?: typeof environment } = {}) {
   const command = configurationCommand({

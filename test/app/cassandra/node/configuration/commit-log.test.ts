@@ -1,10 +1,10 @@
 /** Tests the removal of empty commit log segments after a full disk. */
 
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import { removeEmptySegments } from '../../../../../app/cassandra/node/configuration/commit-log.ts';
+import { tempDir } from '../../../../support/temp-dir.ts';
 
 const SEGMENT_BYTES = 3 * 2 ** 20 + 7;
 /** A Cassandra 5 segment header: version, ID and empty parameters. */
@@ -12,9 +12,8 @@ const HEADER = Buffer.from('00000008000001a29f3465e900027b7dcdebde3a', 'hex');
 
 let data: string;
 beforeEach(() => {
-  data = mkdtempSync(join(tmpdir(), 'picl-idp-test-'));
+  data = tempDir();
 });
-afterEach(() => rmSync(data, { recursive: true }));
 
 const segment = (...written: readonly { readonly bytes: Buffer; readonly at: number }[]) => {
   const file = Buffer.alloc(SEGMENT_BYTES);

@@ -1,16 +1,15 @@
 /** Tests the atomicity, mode and ownership of configuration file writes. */
 
-import { chmod, chown, lstat, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { chmod, chown, lstat, mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import { readFileIfExists, writeConfiguration } from '../../../../../app/cassandra/node/configuration/files.ts';
+import { tempDir } from '../../../../support/temp-dir.ts';
 
 let folder: string;
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'picl-idp-files-'));
+beforeEach(() => {
+  folder = tempDir();
 });
-afterEach(() => rm(folder, { recursive: true }));
 
 test('limits access to owner and group, regardless of the old mode and the umask', async () => {
   await writeFile(join(folder, 'one'), 'before', { mode: 0o666 });

@@ -4,13 +4,13 @@
  */
 
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { beforeAll, expect, test } from '@jest/globals';
 import { logbackXml } from '../../../../../app/cassandra/node/configuration/logback.ts';
 import { fetchCassandra } from '../../../../../cli/cassandra/jars.ts';
+import { tempDir } from '../../../../support/temp-dir.ts';
 
 const run = promisify(execFile);
 const TEST_MS_MAX = 600_000;
@@ -26,16 +26,14 @@ const PROGRAM = `public class Lines {
   }
 }`;
 
-let folder: string;
+const folder = tempDir();
 let jars: string;
 beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'picl-idp-logback-'));
   jars = await fetchCassandra();
   writeFileSync(join(folder, 'Lines.java'), PROGRAM);
   const small = logbackXml(`\${LOGS_DIRECTORY}`).replace('>64MB<', '>300<');
   writeFileSync(join(folder, 'logback.xml'), small);
 }, TEST_MS_MAX);
-afterAll(() => rmSync(folder, { recursive: true }));
 
 /** @returns the program's output. */
 async function writeLines(from: number, to: number): Promise<string> {

@@ -1,9 +1,8 @@
 /** Tests the volume checks at startup and the `admit` command. */
 
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import { readRingNodeConfig } from '../../../../../app/cassandra/node/config.ts';
 import { admitNode } from '../../../../../app/cassandra/node/configuration/admit.ts';
 import {
@@ -15,16 +14,16 @@ import {
 import { markSeen, validateVolume } from '../../../../../app/cassandra/node/configuration/volume.ts';
 import { writeOrigin } from '../../../../../app/host/boot/origin.ts';
 import { DAY_MS } from '../../../../../app/platform/durations.ts';
+import { tempDir } from '../../../../support/temp-dir.ts';
 import { RING_NODE } from '../settings.ts';
 
 const NOW = Date.parse('2026-10-20T12:00:00Z');
 const START = { now: NOW, claimVolume: false, thoughAway: false };
 
 let folder: string;
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'picl-idp-volume-'));
+beforeEach(() => {
+  folder = tempDir();
 });
-afterEach(() => rm(folder, { recursive: true }));
 
 function node(settings: Readonly<Record<string, string>> = {}) {
   return readRingNodeConfig({

@@ -1,23 +1,22 @@
 /** Tests reading certificate expiry from a node's PEM files. */
 
 import { X509Certificate } from 'node:crypto';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import { renderNode } from '../../../../../app/cassandra/node/configuration/render.ts';
 import { PEM_FILES } from '../../../../../app/cassandra/node/configuration/settings.ts';
 import { daysLeft, getExpiries, readUsedCertificates } from '../../../../../app/cassandra/node/health/certificates.ts';
 import { DAY_MS } from '../../../../../app/platform/durations.ts';
+import { tempDir } from '../../../../support/temp-dir.ts';
 import { nodeSecret, SMALL_NODE } from '../configuration/node.ts';
 
 const NOW = Date.parse('2026-12-22T12:00:00Z');
 
 let folder = '';
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'picl-idp-certificates-'));
+beforeEach(() => {
+  folder = tempDir();
 });
-afterEach(() => rm(folder, { recursive: true }));
 
 test('reports the certificate that expires first', async () => {
   const [older, newer] = await Promise.all([NOW - 700 * DAY_MS, NOW].map((at) => nodeSecret(SMALL_NODE.address, at)));

@@ -2,8 +2,7 @@
 
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { appendFile, mkdir, mkdtemp, readFile, rm, truncate } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { appendFile, mkdir, readFile, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
@@ -18,6 +17,7 @@ import type { TestNode } from '../../../../../tools/prove/cluster/plan.ts';
 import type { TestCluster } from '../../../../../tools/prove/cluster/test-cluster.ts';
 import { CLUSTER_WAIT_TIMEOUT_MS, useTestCluster } from '../../../../../tools/prove/cluster/use-cluster.ts';
 import { describeRing } from '../../../../support/cassandra/describe-ring.ts';
+import { tempDir } from '../../../../support/temp-dir.ts';
 import { until } from '../../../../support/until.ts';
 import { RING_NODE } from '../settings.ts';
 
@@ -47,7 +47,7 @@ describeRing('the health service', () => {
     if (first === undefined) throw new RangeError('the ring has no node');
     node = first;
     management = createManagementClient({ url: node.managementUrl, timeoutMs: 10_000 });
-    folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
+    folder = tempDir();
     await mkdir(join(folder, 'configuration'));
     settings = settingsOf(ring, node, folder);
     await mkdir(join(folder, 'data'));
@@ -60,7 +60,6 @@ describeRing('the health service', () => {
     health?.kill('SIGKILL');
     await management?.close();
     await ring?.close();
-    await rm(folder, { recursive: true, force: true });
   });
 
   /** Builds the command line that runs a program in the node's network namespace. */

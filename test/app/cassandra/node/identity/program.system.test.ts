@@ -1,8 +1,7 @@
 /** Tests `cassandra-node identity` end to end, in a network namespace. */
 
 import { execFile } from 'node:child_process';
-import { mkdtemp, readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
   CreateNetworkInterfaceCommand,
@@ -13,6 +12,7 @@ import {
 } from '@aws-sdk/client-ec2';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../../../tools/moto/moto.ts';
+import { tempDir } from '../../../../support/temp-dir.ts';
 import { ec2Of, runInstance, startMetadata, ZONE } from '../../../host/boot/rig.ts';
 import { RING_NODE } from '../settings.ts';
 import { openTunnel } from './tunnel.ts';
@@ -33,7 +33,7 @@ if (!isRoot) process.stderr.write('NOT PROVEN: only root can route; run this fil
   const cleanUps: (() => unknown)[] = [];
 
   beforeAll(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
+    folder = tempDir();
     moto = await startMoto();
     ec2 = ec2Of(moto);
     made = await createInterface();
@@ -45,7 +45,6 @@ if (!isRoot) process.stderr.write('NOT PROVEN: only root can route; run this fil
     network?.remove();
     ec2?.destroy();
     await moto?.stop();
-    await rm(folder, { recursive: true });
   });
 
   async function createInterface() {

@@ -1,9 +1,6 @@
 /** Tests the tracking of scheduled repairs and the daily Paxos repair. */
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { afterEach, beforeEach, expect, test } from '@jest/globals';
+import { beforeEach, expect, test } from '@jest/globals';
 import {
   type JmxRequest,
   type ManagementClient,
@@ -13,16 +10,16 @@ import { readRepairMetrics } from '../../../../../app/cassandra/node/repair/reco
 import { createRepairScheduler, isPaxosRepairDue } from '../../../../../app/cassandra/node/repair/scheduler.ts';
 import { HOUR_MS } from '../../../../../app/platform/durations.ts';
 import type { Log } from '../../../../../app/platform/log.ts';
+import { tempDir } from '../../../../support/temp-dir.ts';
 
 const MIDNIGHT = Date.parse('2026-12-22T00:00:00Z');
 const MEMBERS = ['198.18.1.1', '198.18.1.2', '198.18.2.1'];
 const SILENT = { info: () => undefined, warn: () => undefined } as unknown as Log;
 
 let folder = '';
-beforeEach(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'picl-idp-test-'));
+beforeEach(() => {
+  folder = tempDir();
 });
-afterEach(() => rm(folder, { recursive: true, force: true }));
 
 /** Creates a scheduler with a fake Cassandra. */
 function node({ now = MIDNIGHT }: { now?: number } = {}) {

@@ -3,8 +3,6 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { mkdtemp } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { pino } from 'pino';
@@ -17,6 +15,7 @@ import {
 import { type StretcherProcess, startStretcher } from '../../../../../app/services/webhead/stretcher/process.ts';
 import { descendantProcesses } from '../../../../support/processes.ts';
 import { SILENT } from '../../../../support/store-fixture.ts';
+import { tempDir } from '../../../../support/temp-dir.ts';
 import { until } from '../../../../support/until.ts';
 
 const START_MS = 90_000;
@@ -131,7 +130,7 @@ test('retries if the process cannot be spawned', async () => {
 test(
   'the stretcher exits and removes its socket directory when the webhead is killed',
   async () => {
-    const folder = await mkdtemp(join(tmpdir(), 'picl-idp-stretcher-'));
+    const folder = tempDir();
     const env = {
       STRETCHER_SOCKET: join(folder, 'socket'),
       STRETCHER_THREADS: '1',

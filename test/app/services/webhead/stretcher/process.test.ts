@@ -1,16 +1,12 @@
 /** The stretcher asks glibc for huge pages only where they are small. */
 
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from '@jest/globals';
+import { expect, test } from '@jest/globals';
 import { allocatorTunables } from '../../../../../app/services/webhead/stretcher/process.ts';
+import { tempDir } from '../../../../support/temp-dir.ts';
 
-let folder: string;
-beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'picl-idp-huge-pages-'));
-});
-afterAll(() => rm(folder, { recursive: true }));
+const folder = tempDir();
 
 test.each([
   ['2097152\n', 'glibc.malloc.hugetlb=1'],
