@@ -4,7 +4,7 @@ import { isLoopback } from '../platform/addresses.ts';
 import type { BoxConfig } from './config.ts';
 import { LOOPBACK } from './listening.ts';
 import { optional } from './optional.ts';
-import type { BoxPorts } from './roles.ts';
+import type { BoxPorts } from './ports.ts';
 
 /** Whether email goes to the local mail sink instead of real recipients. */
 export function hasMailSink({ BOX_SMTP: smtp, BOX_SES_REGION: ses }: BoxConfig): boolean {

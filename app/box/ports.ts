@@ -10,6 +10,17 @@ const BUSY_PORT_TIMEOUT_MS = 2000;
 const RETRY_INTERVAL_MS = 50;
 const PORTS_END = 65_536;
 
+export interface BoxPorts {
+  readonly webhead: number;
+  readonly mailHttp: number;
+  readonly mailSmtp: number;
+  readonly dbwriter: number;
+  readonly keysigner: number;
+  readonly tokenserver: number;
+  /** 0 if the storage service is disabled. */
+  readonly syncstorage: number;
+}
+
 /** A requested port is not free. */
 export class PortTaken extends Error {
   override readonly name = 'PortTaken';

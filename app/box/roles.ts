@@ -12,6 +12,7 @@ import type { DataFolder } from './data-folder.ts';
 import { LOOPBACK, listenHostOf, trustedProxyCount } from './listening.ts';
 import { hasMailSink, mailSinkSettings, mailTransportSettings } from './mail-settings.ts';
 import { optional } from './optional.ts';
+import type { BoxPorts } from './ports.ts';
 
 /** Initial user capacity of the storage service in production. Change it with `picl-idp nodes update`. */
 const STORAGE_USERS_MAX = 100;
@@ -19,17 +20,6 @@ const STORAGE_USERS_MAX = 100;
 const CALL_TIMEOUT_MS = 1700;
 /** The first LWTs after Cassandra starts take several seconds. */
 const CASSANDRA_CALL_TIMEOUT_MS = 10_000;
-
-export interface BoxPorts {
-  readonly webhead: number;
-  readonly mailHttp: number;
-  readonly mailSmtp: number;
-  readonly dbwriter: number;
-  readonly keysigner: number;
-  readonly tokenserver: number;
-  /** 0 if the storage service is disabled. */
-  readonly syncstorage: number;
-}
 
 /**
  * Small heaps trade more frequent GC for lower memory use. `--optimize-for-size` costs a third more CPU time, so only

@@ -5,7 +5,7 @@ import { primaryRegion } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';
 import { requireAccount, WrongAccount } from '../account.ts';
 import { readAssembly, stacksOf } from '../assembly.ts';
-import { openTarget } from '../cassandra/cluster/target.ts';
+import { openTarget } from '../cassandra/cluster/open-target.ts';
 import type { TemplatesOptions } from '../options.ts';
 import { alarmsCheck } from './alarms.ts';
 import { backupsCheck } from './backups.ts';

@@ -3,13 +3,13 @@
 import { Command } from 'commander';
 import { type Endpoint, jsonOption } from '../../app/cli/options.ts';
 import { contactOption, ringOption } from '../options.ts';
+import type { CaRotationStep } from './replace-authorities.ts';
 
-const STEPS = {
+const STEPS: Readonly<Record<CaRotationStep, string>> = {
   prepare: 'Creates the next CAs and trusts them alongside the current ones.',
   promote: 'Makes the next CAs current and reissues all certificates.',
   retire: 'Removes trust in the previous CAs.',
-} as const;
-export type CaRotationStep = keyof typeof STEPS;
+};
 
 interface AuthoritiesOptions {
   readonly json: boolean;
@@ -49,7 +49,7 @@ export function authoritiesCommand(): Command {
       .action(async (environment: string | undefined, { json, ring, contact }: AuthoritiesOptions) => {
         const [{ openKeysTarget }, { openTarget }, { takeStep }] = await Promise.all([
           import('./target.ts'),
-          import('../cassandra/cluster/target.ts'),
+          import('../cassandra/cluster/open-target.ts'),
           import('./replace-authorities.ts'),
         ]);
         const keys = await openKeysTarget({ environment, ring });

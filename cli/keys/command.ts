@@ -59,7 +59,7 @@ Passwords: \`picl-idp cluster init\` applies them to Cassandra. Until then, clie
       if (passwords) {
         const [{ renewAndPrint }, { openTarget }] = await Promise.all([
           import('./passwords.ts'),
-          import('../cassandra/cluster/target.ts'),
+          import('../cassandra/cluster/open-target.ts'),
         ]);
         const target = await openTarget({ environment, ring, contact });
         process.exitCode = await renewAndPrint({ keys, ring: target }, options, console);

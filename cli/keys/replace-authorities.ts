@@ -3,7 +3,6 @@
 import { openCqlSession } from '../../app/cassandra/admin/cql-session.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
 import { type ClusterTarget, initCommand } from '../cassandra/cluster/target.ts';
-import type { CaRotationStep } from './authorities-command.ts';
 import {
   type CaRotationDeps,
   prepareAuthorities,
@@ -17,6 +16,8 @@ import type { DeclaredSecret } from './declared-secrets.ts';
 import { rolesWithPendingPassword } from './passwords.ts';
 import { areInSync, waitAndPrint } from './replicas.ts';
 import type { KeysTarget } from './target.ts';
+
+export type CaRotationStep = 'prepare' | 'promote' | 'retire';
 
 interface Step {
   readonly run: (parts: CaRotationDeps) => Promise<void>;

@@ -2,13 +2,13 @@
 
 import { type AssembledStack, keyOf, resourcesByKey, resourcesOf } from '../assembly.ts';
 import { type BeforeAfter, environmentOf, filterByEnvironment, pairsOf } from '../guard/before-after.ts';
-import type { Comparison } from '../guard/compare.ts';
 import { commandsOf, deletionCommands, deployOrder, type Wave } from '../guard/deploy-order.ts';
 import type { Refusal } from '../guard/refusal.ts';
 import { isNeverBaked, needsBake } from './images.ts';
 import type { InstanceChange } from './instances.ts';
 import {
   atCommit,
+  type DeployContext,
   hasLogSearchChange,
   logsInitStep,
   logsSteps,
@@ -18,30 +18,9 @@ import {
   ringRestartSteps,
   secretSteps,
 } from './operator-steps.ts';
+import type { DeployStep } from './recorded-images.ts';
 import { refusalsIn } from './refused.ts';
 import { accountSteps, bakeSteps } from './setup-steps.ts';
-import type { SourceChanges } from './sources.ts';
-
-export interface DeployStep {
-  readonly commands: readonly string[];
-  /** A note or manual check that precedes the next step. */
-  readonly afterwards?: string;
-  /** Set on account setup steps, which environments in the same account share. */
-  readonly account?: string;
-}
-
-export interface DeployContext {
-  /** Excludes changes that AWS rejects regardless of deploy order. */
-  readonly comparison: Comparison;
-  readonly machines: readonly InstanceChange[];
-  readonly sources: SourceChanges;
-  /** Whether the deploy bakes new images because the application code changed. Templates do not show this. */
-  readonly isBaked: boolean;
-  /** The Cassandra migrations that the new services need. */
-  readonly migrations: readonly string[];
-  /** The base commit. */
-  readonly base: string;
-}
 
 /**
  * Above this many stacks in a region, a wildcard is easier to read. Unchanged stacks add only seconds to the deploy.

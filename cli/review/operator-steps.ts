@@ -5,12 +5,28 @@ import { type AssembledStack, keyOf, resourcesByKey, resourcesOf } from '../asse
 import { majorsOf } from '../cassandra/cluster/major-version.ts';
 import { type BeforeAfter, environmentOf } from '../guard/before-after.ts';
 import { cassandraNodesIn, diffCassandraNodes, replicasAdded, type TemplateNode } from '../guard/cassandra-nodes.ts';
-import type { DeployContext, DeployStep } from './deploy-steps.ts';
+import type { Comparison } from '../guard/compare.ts';
 import { imageOf, isFirstBake } from './images.ts';
+import type { InstanceChange } from './instances.ts';
 import { formatNames } from './labels.ts';
+import type { DeployStep } from './recorded-images.ts';
+import type { SourceChanges } from './sources.ts';
 
 const SECRET = 'AWS::SecretsManager::Secret';
 const SEARCH_DOMAIN = 'AWS::OpenSearchService::Domain';
+
+export interface DeployContext {
+  /** Excludes changes that AWS rejects regardless of deploy order. */
+  readonly comparison: Comparison;
+  readonly machines: readonly InstanceChange[];
+  readonly sources: SourceChanges;
+  /** Whether the deploy bakes new images because the application code changed. Templates do not show this. */
+  readonly isBaked: boolean;
+  /** The Cassandra migrations that the new services need. */
+  readonly migrations: readonly string[];
+  /** The base commit. */
+  readonly base: string;
+}
 
 /** @param times the stacks of one environment, as in the functions below. */
 export function secretSteps(name: string, { before, after }: BeforeAfter): readonly DeployStep[] {

@@ -4,8 +4,15 @@ import { BAKE_COMMAND, bakedRingImages, imageOfNode } from '../../regions/baked-
 import { accountsSharingImages } from '../../regions/derived.ts';
 import type { Environments } from '../../regions/environments.ts';
 import { currentContentHashes } from '../images/current-images.ts';
-import type { DeployStep } from './deploy-steps.ts';
 import { formatNames } from './labels.ts';
+
+export interface DeployStep {
+  readonly commands: readonly string[];
+  /** A note or manual check that precedes the next step. */
+  readonly afterwards?: string;
+  /** Set on account setup steps, which environments in the same account share. */
+  readonly account?: string;
+}
 
 export interface RecordedState {
   /** Whether the newest recorded images were baked from these sources. */

@@ -3,8 +3,9 @@
 import { BAKE_COMMAND } from '../../regions/baked-images.ts';
 import type { AssembledStack } from '../assembly.ts';
 import { bootstrapCommand } from '../doctor/bootstrap.ts';
-import type { DeployContext, DeployStep } from './deploy-steps.ts';
 import { needsBake } from './images.ts';
+import type { DeployContext } from './operator-steps.ts';
+import type { DeployStep } from './recorded-images.ts';
 
 const POLICY = 'picl-idp-deploy';
 const POLICY_DOCUMENT = '--policy-document file://docs/deploy-policy.json';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { BareRouteOptions } from './bare-route.ts';
 import type { BareWork, BareWorkReport } from './bare-work.ts';
 import type { BareCassandraWork } from './cassandra/bare-ring.ts';
-import type { CreateLoad } from './cassandra/create-load.ts';
+import type { CreateLoad } from './cassandra/create.ts';
 import type { Load, LoadReport } from './generator.ts';
 import type { LayeredServer } from './layers/server.ts';
 import type { BareLines } from './logs/bare-lines.ts';

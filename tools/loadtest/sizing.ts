@@ -14,7 +14,7 @@ import { twoRegionsOf } from '../../regions/derived.ts';
 import { loadEnvironment } from '../../regions/environments.ts';
 import type { ClusterSize } from '../../regions/schema.ts';
 import type { RoleCpu } from './result.ts';
-import type { BusyCores } from './targets/cpu.ts';
+import type { BusyCores } from './targets/target.ts';
 import type { Evidence } from './verdict/evidence.ts';
 
 /** The target of the clusters' scaling policies. */

@@ -2,27 +2,14 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { type AssembledStack, asObject, type Resource } from '../../cli/assembly.ts';
-import type { Moto } from '../moto/moto.ts';
 import { resolveDynamicReferences } from './dynamic-references.ts';
 import { evaluate, evaluateCondition, type Scope } from './evaluate.ts';
 import { HANDLERS } from './handlers/all.ts';
 import type { ResourceContext, ResourceHandler } from './handlers/resource-handler.ts';
-import type { Outputs } from './outputs.ts';
-import { removeResource } from './removal.ts';
+import { type Account, removeResource } from './removal.ts';
 import { cachedReader, createResourceContext } from './resource-context.ts';
-import type { Coverage, CreatedResource, WritableRegistry } from './resource-registry.ts';
+import type { Coverage, CreatedResource } from './resource-registry.ts';
 import { REPLACED_TYPES, updateResource } from './update.ts';
-
-export interface Account {
-  readonly moto: Moto;
-  readonly registry: WritableRegistry;
-  readonly outputs: Outputs;
-  /** Stack IDs by stack name. */
-  readonly stackIds: Map<string, string>;
-  /** Resource names that existed before the deployment, by region and type. */
-  readonly taken: Map<string, Promise<readonly string[]>>;
-  readonly onChange: (resource: CreatedResource) => Promise<void>;
-}
 
 /** Creates a resource, or updates it to match its template. An unchanged resource is left alone. */
 export async function createOrUpdate(stack: AssembledStack, id: string, scope: Scope, account: Account): Promise<void> {

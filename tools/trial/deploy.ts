@@ -5,10 +5,10 @@
 
 import type { AssembledStack } from '../../cli/assembly.ts';
 import { type Moto, MotoRefused } from '../moto/moto.ts';
-import { type Account, createOrUpdate } from './create-or-update.ts';
+import { createOrUpdate } from './create-or-update.ts';
 import { dependenciesOf, resourcesInOrder, stacksInOrder } from './order.ts';
 import { createOutputs, NotMade, type Outputs } from './outputs.ts';
-import { removeObsoleteResources, removeStack } from './removal.ts';
+import { type Account, removeObsoleteResources, removeStack } from './removal.ts';
 import { createResourceRegistry, type ResourceRegistry } from './resource-registry.ts';
 import { scopeOf } from './scope.ts';
 

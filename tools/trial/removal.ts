@@ -1,9 +1,21 @@
 /** Deletes a stack's resources in reverse creation order, as CloudFormation does. */
 
 import { type AssembledStack, asArray, asObject, type Properties } from '../../cli/assembly.ts';
-import type { Account } from './create-or-update.ts';
+import type { Moto } from '../moto/moto.ts';
 import { resourcesInOrder } from './order.ts';
-import type { CreatedResource } from './resource-registry.ts';
+import type { Outputs } from './outputs.ts';
+import type { CreatedResource, WritableRegistry } from './resource-registry.ts';
+
+export interface Account {
+  readonly moto: Moto;
+  readonly registry: WritableRegistry;
+  readonly outputs: Outputs;
+  /** Stack IDs by stack name. */
+  readonly stackIds: Map<string, string>;
+  /** Resource names that existed before the deployment, by region and type. */
+  readonly taken: Map<string, Promise<readonly string[]>>;
+  readonly onChange: (resource: CreatedResource) => Promise<void>;
+}
 
 interface Removal {
   readonly operation: string;

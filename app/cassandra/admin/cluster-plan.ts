@@ -1,4 +1,14 @@
-/** The planned topology of a Cassandra cluster: its nodes, data centers and replication factors. */
+/** The planned topology of a Cassandra cluster: its nodes, CQL endpoints, data centers and replication factors. */
+
+export interface CqlContact {
+  /** A node's address, the load balancer's DNS name, or the local end of a port forward. */
+  readonly host: string;
+  readonly port: number;
+  /** The name that the server certificate must match. If undefined, `host` is used. */
+  readonly certificateName: string | undefined;
+  /** Awaited before each connection, for example while a port forward is reopened. */
+  readonly beforeConnect?: () => Promise<void>;
+}
 
 export interface PlannedNode {
   /** For example `ring-1`. */

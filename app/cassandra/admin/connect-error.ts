@@ -1,7 +1,7 @@
 /** Converts CQL connection failures into errors that explain the cause and the fix. */
 
 import { StoreUnavailable } from '../../storage/errors.ts';
-import type { CqlContact } from './cql-session.ts';
+import type { CqlContact } from './cluster-plan.ts';
 import type { RingLogin } from './logins.ts';
 
 /** Cassandra rejected the username or password. */

@@ -12,20 +12,12 @@ import {
   closableClient,
 } from '../../storage/cassandra/closable-client.ts';
 import { mayHaveApplied } from '../../storage/cassandra/driver-errors.ts';
-import { type SchemaSession, STATEMENT_TIMEOUT_MS } from '../../storage/cassandra/migrate.ts';
+import { STATEMENT_TIMEOUT_MS } from '../../storage/cassandra/migrate.ts';
+import type { SchemaSession } from '../../storage/cassandra/schema-version.ts';
 import { StoreUnavailable } from '../../storage/errors.ts';
+import type { CqlContact } from './cluster-plan.ts';
 import { LoginRefused, toConnectError } from './connect-error.ts';
 import { newestOf, type RingLogin } from './logins.ts';
-
-export interface CqlContact {
-  /** A node's address, the load balancer's DNS name, or the local end of a port forward. */
-  readonly host: string;
-  readonly port: number;
-  /** The name that the server certificate must match. If undefined, `host` is used. */
-  readonly certificateName: string | undefined;
-  /** Awaited before each connection, for example while a port forward is reopened. */
-  readonly beforeConnect?: () => Promise<void>;
-}
 
 export type Consistency = 'all' | 'each-quorum' | 'local-quorum';
 type Row = Readonly<Record<string, unknown>>;

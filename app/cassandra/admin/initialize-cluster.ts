@@ -5,8 +5,8 @@
 
 import { StoreUnavailable } from '../../storage/errors.ts';
 import type { ClusterHosts } from './cluster-hosts.ts';
-import type { ClusterPlan } from './cluster-plan.ts';
-import type { CqlContact, OpenCqlSession } from './cql-session.ts';
+import type { ClusterPlan, CqlContact } from './cluster-plan.ts';
+import type { OpenCqlSession } from './cql-session.ts';
 import { type Clock, waitForCondition } from './gate.ts';
 import type { RingLogins } from './logins.ts';
 import { createSessions } from './sessions.ts';

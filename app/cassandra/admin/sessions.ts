@@ -3,8 +3,9 @@
  */
 
 import { StoreUnavailable } from '../../storage/errors.ts';
+import type { CqlContact } from './cluster-plan.ts';
 import { LoginRefused } from './connect-error.ts';
-import type { CqlContact, CqlSession, OpenCqlSession } from './cql-session.ts';
+import type { CqlSession, OpenCqlSession } from './cql-session.ts';
 import { newestOf, type RingLogin, type RingLogins } from './logins.ts';
 
 /** Cassandra creates this role in a new cluster. Its password equals its name. */

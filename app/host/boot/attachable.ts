@@ -1,7 +1,11 @@
 /** Pure functions that select an instance's volume or network interface and decide the next step to attach it. */
 
 import { AttachError, type AttachErrorCode } from './attach-error.ts';
-import type { Tag } from './ec2.ts';
+
+export interface Tag {
+  readonly key: string;
+  readonly value: string;
+}
 
 /** An EBS volume or a network interface. */
 export interface Attachable {

@@ -12,7 +12,7 @@ import {
 import type { Log } from '../../platform/log.ts';
 import type { LogFields } from '../../platform/log-fields.ts';
 import { AttachError } from './attach-error.ts';
-import { type Attachable, type AttachableKind, findAttachableInZone, nextAttachStep } from './attachable.ts';
+import { type Attachable, type AttachableKind, findAttachableInZone, nextAttachStep, type Tag } from './attachable.ts';
 import { type PollOptions, pollUntil } from './poll.ts';
 
 const CALL_TIMEOUT_MS = 15_000;
@@ -32,11 +32,6 @@ const VOLUME: AttachableKind = {
   ambiguous: 'VOLUME_AMBIGUOUS',
   notAttached: 'VOLUME_NOT_ATTACHED',
 };
-
-export interface Tag {
-  readonly key: string;
-  readonly value: string;
-}
 
 export interface Ec2Deps {
   readonly ec2: EC2Client;

@@ -4,7 +4,7 @@
  */
 
 import { StoreUnavailable } from '../errors.ts';
-import type { SchemaSession } from './migrate.ts';
+import type { SchemaSession } from './schema-version.ts';
 
 interface Heartbeat {
   readonly owner: string;

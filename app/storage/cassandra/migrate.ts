@@ -6,17 +6,16 @@
 import { randomUUID } from 'node:crypto';
 import { StoreUnavailable } from '../errors.ts';
 import { type Statement, tryLwt, watchHeartbeats } from './lock-heartbeat.ts';
-import { digestOf, MIGRATIONS, type Migration, titleOf } from './migrations/list.ts';
+import { digestOf, MIGRATIONS, titleOf } from './migrations/list.ts';
+import type { Migration } from './migrations/table.ts';
 import { type AgreementOptions, awaitAgreement } from './schema-agreement.ts';
-import { checkMigrationHistory, recordedMigrations, type SchemaReader, SchemaRefused } from './schema-version.ts';
-
-/** A connection to one Cassandra node, with a role that may change the schema. */
-export interface SchemaSession extends SchemaReader {
-  /** Runs a DDL statement without retries, and waits up to STATEMENT_TIMEOUT_MS. */
-  change(cql: string): Promise<void>;
-  /** Runs an LWT or a read at SERIAL. @throws StoreUnavailable, with `outcomeUnknown` if it may have been applied. */
-  decide(cql: string, parameters: readonly unknown[]): Promise<readonly Readonly<Record<string, unknown>>[]>;
-}
+import {
+  checkMigrationHistory,
+  recordedMigrations,
+  type SchemaReader,
+  SchemaRefused,
+  type SchemaSession,
+} from './schema-version.ts';
 
 export interface MigrationProgress {
   /** For example `0001-accounts`. */

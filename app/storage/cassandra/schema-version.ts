@@ -1,6 +1,15 @@
 /** Checks that the Cassandra schema is compatible with this release. */
 
-import { digestOf, MIGRATIONS, type Migration, titleOf } from './migrations/list.ts';
+import { digestOf, MIGRATIONS, titleOf } from './migrations/list.ts';
+import type { Migration } from './migrations/table.ts';
+
+/** A connection to one Cassandra node, with a role that may change the schema. */
+export interface SchemaSession extends SchemaReader {
+  /** Runs a DDL statement without retries, and waits up to STATEMENT_TIMEOUT_MS. */
+  change(cql: string): Promise<void>;
+  /** Runs an LWT or a read at SERIAL. @throws StoreUnavailable, with `outcomeUnknown` if it may have been applied. */
+  decide(cql: string, parameters: readonly unknown[]): Promise<readonly Readonly<Record<string, unknown>>[]>;
+}
 
 /** The schema is missing, incompatible, or being migrated. The message states the problem and the fix. */
 export class SchemaRefused extends Error {

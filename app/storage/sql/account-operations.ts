@@ -3,10 +3,10 @@
 import type { Transaction } from 'kysely';
 import type { AccountStore } from '../ports.ts';
 import type { AccountEvent, SealedAccountRecord } from '../records.ts';
+import type { SqlStoreContext } from './dialect/dialect.ts';
 import { appendEvents } from './events.ts';
 import { accountRecord } from './reader.ts';
 import type { AccountRow, Database, Tables } from './schema.ts';
-import type { SqlStoreContext } from './store.ts';
 import { createTransactionRunner, withStoreErrors } from './unavailable.ts';
 
 type AccountOperations = Pick<

@@ -2,7 +2,7 @@
 
 import { sql } from 'kysely';
 import { type AccountStore, isQueueFull } from '../ports.ts';
-import type { SqlStoreContext } from './store.ts';
+import type { SqlStoreContext } from './dialect/dialect.ts';
 import { createTransactionRunner } from './unavailable.ts';
 
 type DeviceCommandOperations = Pick<AccountStore, 'addDeviceCommand' | 'acknowledgeDeviceCommands'>;

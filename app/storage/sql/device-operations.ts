@@ -2,8 +2,8 @@
 
 import type { Transaction } from 'kysely';
 import { type AccountStore, DEVICES_MAX } from '../ports.ts';
+import type { SqlStoreContext } from './dialect/dialect.ts';
 import type { Tables } from './schema.ts';
-import type { SqlStoreContext } from './store.ts';
 import { createTransactionRunner } from './unavailable.ts';
 
 type DeviceOperations = Pick<AccountStore, 'registerDevice' | 'updateDevice' | 'killDevice'>;

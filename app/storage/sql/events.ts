@@ -9,8 +9,8 @@ import type { AccountStore } from '../ports.ts';
 import type { AccountEvent, StoredAccountEvent } from '../records.ts';
 import { revokeServiceCredentials } from '../revoke-credentials.ts';
 import { credentialOperationsIn } from './assignments/user-operations.ts';
+import type { SqlStoreContext } from './dialect/dialect.ts';
 import type { Database, Tables } from './schema.ts';
-import type { SqlStoreContext } from './store.ts';
 
 const MS_DIGITS = 15;
 const COUNT_DIGITS = 6;

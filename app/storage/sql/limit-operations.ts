@@ -3,8 +3,8 @@
 import type { Transaction } from 'kysely';
 import type { AccountStore } from '../ports.ts';
 import type { LimitRecord } from '../records.ts';
+import type { SqlStoreContext } from './dialect/dialect.ts';
 import type { Tables } from './schema.ts';
-import type { SqlStoreContext } from './store.ts';
 import { createTransactionRunner } from './unavailable.ts';
 
 export function createLimitOperations({ connection }: SqlStoreContext): Pick<AccountStore, 'changeLimit'> {

@@ -1,7 +1,7 @@
 /** The email queue in a SQL store: one row per account and kind, deleted once the email is sent. */
 
 import { CONFIRMATION, type MailEntry, type MailStore, minuteOf } from '../mail-ports.ts';
-import type { SqlStoreContext } from './store.ts';
+import type { SqlStoreContext } from './dialect/dialect.ts';
 import { createTransactionRunner, withStoreErrors } from './unavailable.ts';
 
 export function createMailOperations({ connection: { database } }: SqlStoreContext): MailStore {

@@ -9,7 +9,7 @@ import { createAssignmentReader } from './assignments/reader.ts';
 import { createUserOperations } from './assignments/user-operations.ts';
 import { createDeviceCommandOperations } from './device-command-operations.ts';
 import { createDeviceOperations } from './device-operations.ts';
-import type { SqlConnection } from './dialect/dialect.ts';
+import type { SqlStoreContext } from './dialect/dialect.ts';
 import { readEvents, takeFeed } from './events.ts';
 import { createLimitOperations } from './limit-operations.ts';
 import { createMailOperations } from './mail-operations.ts';
@@ -17,16 +17,6 @@ import { pruneRows } from './prune.ts';
 import { createSqlReader } from './reader.ts';
 import { createTokenOperations } from './token-operations.ts';
 import { withStoreErrors } from './unavailable.ts';
-
-export interface SqlStoreContext {
-  readonly connection: SqlConnection;
-  /** The region of the events. */
-  readonly region: string;
-  /** The host in `UID@HOST`, the address by which services know our accounts. */
-  readonly accountsHost: string;
-  /** ms since the epoch */
-  readonly now: () => number;
-}
 
 /** Creates the store on an open connection. The schema must be current. Closing the store closes the connection. */
 export function createSqlStore(context: SqlStoreContext): AccountStore & AssignmentStore {

@@ -3,8 +3,8 @@
 import type { AccountStore } from '../ports.ts';
 import { isReplacedByNext } from '../records.ts';
 import { deleteDevice } from './device-operations.ts';
+import type { SqlStoreContext } from './dialect/dialect.ts';
 import { appendEvents } from './events.ts';
-import type { SqlStoreContext } from './store.ts';
 import { createTransactionRunner, withStoreErrors } from './unavailable.ts';
 
 type TokenOperations = Pick<

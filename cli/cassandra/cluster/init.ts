@@ -14,7 +14,8 @@ import type { Endpoint, Output } from '../../../app/cli/options.ts';
 import { MIGRATIONS, titleOf } from '../../../app/storage/cassandra/migrations/list.ts';
 import { runner, systemClock } from '../../this-process.ts';
 import { refuseHalfRestored } from '../ring/restore/volumes.ts';
-import { loginsOf, openTarget } from './target.ts';
+import { openTarget } from './open-target.ts';
+import { loginsOf } from './target.ts';
 
 export interface InitOptions {
   readonly json: boolean;

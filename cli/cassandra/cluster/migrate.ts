@@ -9,7 +9,8 @@ import { runner, systemClock } from '../../this-process.ts';
 import { silentNodes } from './alive.ts';
 import { refuseMixedMajors } from './major-version.ts';
 import { requireSchemaAgreement } from './one-schema.ts';
-import { type ClusterTarget, openTarget } from './target.ts';
+import { openTarget } from './open-target.ts';
+import type { ClusterTarget } from './target.ts';
 
 export interface MigrateOptions {
   readonly json: boolean;

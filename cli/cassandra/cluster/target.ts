@@ -1,12 +1,9 @@
-/** Resolves the Cassandra cluster that a command targets, from an environment name or a `--ring` file. */
+/** Describes the Cassandra cluster that a command targets: its endpoints, logins and backups. */
 
 import type { ClusterHosts } from '../../../app/cassandra/admin/cluster-hosts.ts';
-import type { ClusterPlan } from '../../../app/cassandra/admin/cluster-plan.ts';
-import type { CqlContact } from '../../../app/cassandra/admin/cql-session.ts';
-import { ClusterRefused } from '../../../app/cassandra/admin/gate.ts';
+import type { ClusterPlan, CqlContact } from '../../../app/cassandra/admin/cluster-plan.ts';
 import type { RingLogin, RingLogins, RingRole } from '../../../app/cassandra/admin/logins.ts';
 import { RING_ROLES } from '../../../app/cassandra/admin/logins.ts';
-import type { Endpoint } from '../../../app/cli/options.ts';
 
 /** Operators set this tag on a snapshot copy. Its value is the time of the original snapshot. */
 export const BACKUP_TIME_TAG = 'picl-idp:backup-time';
@@ -44,38 +41,6 @@ export interface ClusterTarget {
 /** Returns the `cluster init` command line for a target. */
 export function initCommand({ named }: Pick<ClusterTarget, 'named'>): string {
   return `npx picl-idp cluster init ${named}`;
-}
-
-export interface TargetOptions {
-  readonly environment: string | undefined;
-  /** Path of a JSON file that describes the cluster. */
-  readonly ring: string | undefined;
-  readonly contact: Endpoint | undefined;
-  /** A lost region, in which no AWS service is called. @default - none */
-  readonly awayFrom?: string;
-}
-
-/** @throws ClusterRefused unless exactly one of `environment` and `ring` is set; errors from loading it. */
-export async function openTarget(options: TargetOptions): Promise<ClusterTarget> {
-  const { environment, ring, ...others } = options;
-  requireSingleTarget(options);
-  if (ring !== undefined) {
-    const { ringFileTarget } = await import('./ring-file.ts');
-    return ringFileTarget(ring, others);
-  }
-  const [{ environmentTarget }, { loadEnvironment }] = await Promise.all([
-    import('./environment-target.ts'),
-    import('../../../regions/environments.ts'),
-  ]);
-  return environmentTarget(loadEnvironment(environment ?? ''), others);
-}
-
-/** @throws ClusterRefused unless exactly one of `environment` and `ring` is set. */
-export function requireSingleTarget({ environment, ring }: Pick<TargetOptions, 'environment' | 'ring'>): void {
-  if ((environment === undefined) !== (ring === undefined)) return;
-  throw new ClusterRefused(
-    'specify either an environment (--environment ENV for picl-idp region) or --ring FILE, but not both',
-  );
 }
 
 export async function loginsOf({ login }: ClusterTarget): Promise<RingLogins> {

@@ -9,7 +9,7 @@ import { activeFence, type Fence } from '../../../app/storage/cassandra/fences.t
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import { systemClock } from '../../this-process.ts';
 import { silentNodes } from '../cluster/alive.ts';
-import { openTarget } from '../cluster/target.ts';
+import { openTarget } from '../cluster/open-target.ts';
 import { afterUnfence, describeFence, describeRecovery, describeUnfence, type FenceImpact } from './fence-text.ts';
 
 export interface FenceOptions {

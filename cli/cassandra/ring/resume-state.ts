@@ -1,7 +1,5 @@
 /** The progress codes that `ring` commands store in the lock row, so that an interrupted command can resume. */
 
-import type { ClusterLock } from './lock.ts';
-
 /** `COMMAND:STAGE[:NODE[:BACKUP]]`, or empty if nothing is in progress. Later releases read these values. */
 export type ResumeState =
   | ''
@@ -29,7 +27,10 @@ const LEGACY_STATES: readonly (readonly [RegExp, ResumeState])[] = [
 ];
 
 /** Whether the previous holder of the lock was interrupted in the given state. */
-export function wasInterruptedAt(lock: Pick<ClusterLock, 'previousState'> | undefined, state: ResumeState): boolean {
+export function wasInterruptedAt(
+  lock: { readonly previousState: string | undefined } | undefined,
+  state: ResumeState,
+): boolean {
   const stored = lock?.previousState;
   if (stored === undefined) return false;
   const legacy = LEGACY_STATES.find(([pattern]) => pattern.test(stored));

@@ -5,10 +5,17 @@ import { createServiceCaller } from '../../../app/platform/service-call/caller.t
 import { COMMANDS } from '../../../app/storage/commands/table.ts';
 import { createRemoteWriter } from '../../../app/storage/remote/writer.ts';
 import { type Signer, signerOf } from '../signers.ts';
-import type { CreateLoad } from './create-load.ts';
 import { newCreation } from './creations.ts';
 
 const CALL_TIMEOUT_MS = 10_000;
+
+export interface CreateLoad {
+  readonly url: string;
+  /** Reference to the secret that signs the calls. */
+  readonly secret: string;
+  readonly creations: number;
+  readonly inFlight: number;
+}
 
 /** Creates `creations` accounts. @throws if any creation fails. */
 export async function createAll({

@@ -5,17 +5,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { bounded, using } from '../../../app/cli/aws.ts';
 import { instanceTypeFacts } from '../../../regions/aws-facts.ts';
 import type { Group } from './auto-scaling.ts';
+import type { BusyCores, MeasureCpu } from './target.ts';
 
 /** Linux counts CPU time in /proc in hundredths of a second. */
 const TICK_MS = 10;
-
-/** Measures for the next `seconds`. A role may appear several times. */
-export type MeasureCpu = (seconds: number, signal: AbortSignal) => Promise<readonly BusyCores[]>;
-
-export interface BusyCores {
-  readonly role: string;
-  readonly cores: number;
-}
 
 interface CpuCounter {
   /** A process or an instance. */

@@ -13,9 +13,9 @@ import type { Environment } from '../../../regions/schema.ts';
 import type { FaultName } from '../faults.ts';
 import { formatDuration } from '../options.ts';
 import { type GroupInstance, readGroups, refreshGroup, startGenerators } from './auto-scaling.ts';
-import { cpuFromCloudWatch, type MeasureCpu } from './cpu.ts';
+import { cpuFromCloudWatch } from './cpu.ts';
 import { RELEASE, retryFor, runScript, ssmProgram } from './ssm-program.ts';
-import { type Needs, type OpenTarget, type RunContext, seed, type Target } from './target.ts';
+import { type MeasureCpu, type Needs, type OpenTarget, type RunContext, seed, type Target } from './target.ts';
 
 const CLUSTERS = ['webhead', 'keysigner', 'dbwriter', 'tokenserver'];
 /** A placeholder storage node. Token servers only return its URL. */

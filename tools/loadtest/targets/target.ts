@@ -4,7 +4,14 @@ import type { Plan } from '../../../app/loadtest/plan.ts';
 import type { FaultName } from '../faults.ts';
 import type { LoadTestResult } from '../result.ts';
 import type { Evidence } from '../verdict/evidence.ts';
-import type { MeasureCpu } from './cpu.ts';
+
+/** Measures for the next `seconds`. A role may appear several times. */
+export type MeasureCpu = (seconds: number, signal: AbortSignal) => Promise<readonly BusyCores[]>;
+
+export interface BusyCores {
+  readonly role: string;
+  readonly cores: number;
+}
 
 export interface RunContext {
   /** Aborted when the run fails or is interrupted. */

@@ -1,28 +1,11 @@
 /** Builds the commands that connect a host's network namespace to its region's router. */
 
 import { prefixLength } from '../../../cli/topology/cidr.ts';
-import type { Link } from '../world.ts';
 import { addressAt } from './aws-addresses.ts';
 import type { Subnet } from './declared.ts';
 import { SANDBOX_NAMESPACE, type Step } from './namespaces.ts';
-import { memberLines } from './nftables.ts';
+import { type AttachedLink, memberLines } from './nftables.ts';
 import { LINKS_TABLE } from './routes.ts';
-
-/** An attached network interface: a veth pair between a host and its region's router. */
-export interface AttachedLink extends Link {
-  /** The host's network namespace. */
-  readonly host: string;
-  /** The device name in the host, such as ens5. */
-  readonly name: string;
-  /** The device name in the router, such as link12. */
-  readonly port: string;
-  readonly subnet: Subnet;
-  /**
-   * Whether the rehearsal configures the address and routes. The instance itself configures interfaces that are
-   * attached later.
-   */
-  readonly isSetUp: boolean;
-}
 
 /** The first routing table number and rule priority for hosts with several interfaces. */
 const HOST_TABLES = 200;

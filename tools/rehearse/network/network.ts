@@ -8,9 +8,9 @@ import { type EmulatedAccount, INTERNET, type Link, type Network } from '../worl
 import { awsAddresses } from './aws-addresses.ts';
 import { createHostBatcher, createSerialQueue, type NewHost } from './change-queue.ts';
 import { type Peering, type RegionNetwork, readPeerings, readRegionNetworks, type Subnet } from './declared.ts';
-import { type AttachedLink, attachSteps, detachSteps, hostRoutes, routerName, setUpStep } from './hosts.ts';
+import { attachSteps, detachSteps, hostRoutes, routerName, setUpStep } from './hosts.ts';
 import { runSteps, SANDBOX_NAMESPACE, type Step } from './namespaces.ts';
-import { renderRuleset } from './nftables.ts';
+import { type AttachedLink, renderRuleset } from './nftables.ts';
 import { type Relay, startRelay } from './relay.ts';
 import { diffRoutes, internetRoutes, routerAddress, routerRoutes } from './routes.ts';
 

@@ -4,10 +4,25 @@
  */
 
 import { covers } from '../../../cli/topology/cidr.ts';
-import { INTERNET, publicAddressOf, publicAddressOfLink } from '../world.ts';
+import { INTERNET, type Link, publicAddressOf, publicAddressOfLink } from '../world.ts';
 import { addressAt, addressIn } from './aws-addresses.ts';
-import type { Peer, RegionNetwork, Rule } from './declared.ts';
-import type { AttachedLink } from './hosts.ts';
+import type { Peer, RegionNetwork, Rule, Subnet } from './declared.ts';
+
+/** An attached network interface: a veth pair between a host and its region's router. */
+export interface AttachedLink extends Link {
+  /** The host's network namespace. */
+  readonly host: string;
+  /** The device name in the host, such as ens5. */
+  readonly name: string;
+  /** The device name in the router, such as link12. */
+  readonly port: string;
+  readonly subnet: Subnet;
+  /**
+   * Whether the rehearsal configures the address and routes. The instance itself configures interfaces that are
+   * attached later.
+   */
+  readonly isSetUp: boolean;
+}
 
 export interface RouterState {
   readonly network: RegionNetwork;

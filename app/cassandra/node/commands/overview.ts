@@ -4,8 +4,8 @@
 
 import { join } from 'node:path';
 import * as z from 'zod';
-import type { Difference } from '../configuration/differences.ts';
 import { waitsForRestart } from '../configuration/own-configuration.ts';
+import type { Difference } from '../configuration/running.ts';
 import { readCertificateDays } from '../health/certificates.ts';
 import { reason, tryRead } from '../health/checks.ts';
 import { readDroppedHints } from '../health/peer-metrics.ts';

@@ -10,8 +10,8 @@ import { type RingNodeConfig, readRingNodeConfig } from '../config.ts';
 import { createManagementClient, type ManagementClient, ManagementError, managementUrl } from '../management/client.ts';
 import { removeEmptySegments } from './commit-log.ts';
 import { HINT_WINDOW_MS } from './description.ts';
-import { type Difference, fileDifferences } from './differences.ts';
-import { writeConfiguration } from './files.ts';
+import { fileDifferences } from './differences.ts';
+import { type RenderedFile, writeConfiguration } from './files.ts';
 import { isIsolated, isolateIfRestored } from './isolation.ts';
 import { readJoinMode } from './joining.ts';
 import {
@@ -22,8 +22,7 @@ import {
   startedWithText,
   waitsForRestart,
 } from './own-configuration.ts';
-import type { RenderedFile } from './render.ts';
-import { RELOAD_MS_MAX, reloadCertificates, runningDifferences, setRunning } from './running.ts';
+import { type Difference, RELOAD_MS_MAX, reloadCertificates, runningDifferences, setRunning } from './running.ts';
 import { validateVolume } from './volume.ts';
 
 /** Exit code when there are differences, as in `diff`. */

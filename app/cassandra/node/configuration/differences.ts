@@ -1,20 +1,9 @@
 /** Compares a node's actual and expected configuration, setting by setting, without exposing secrets. */
 
+import type { RenderedFile } from './files.ts';
 import { certificatesOf } from './node-secret.ts';
-import type { RenderedFile } from './render.ts';
-import { LIVE_SETTINGS } from './running.ts';
+import { type Difference, LIVE_SETTINGS } from './running.ts';
 import { yamlSettings } from './yaml.ts';
-
-export interface Difference {
-  /** A file name, or `Cassandra` for a runtime setting. */
-  readonly place: string;
-  readonly setting: string;
-  /** Undefined when the setting is missing. */
-  readonly before: string | undefined;
-  readonly after: string | undefined;
-  /** Whether the setting can change while Cassandra runs. */
-  readonly applies: 'live' | 'restart';
-}
 
 /** File contents by file name. */
 export type FileTexts = Readonly<Record<string, string | undefined>>;

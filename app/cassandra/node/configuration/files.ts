@@ -3,9 +3,16 @@
 import { randomBytes } from 'node:crypto';
 import { open, readFile, rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { RenderedFile } from './render.ts';
 
 const MODE = 0o640;
+
+export interface RenderedFile {
+  /** Relative to the configuration directory. */
+  readonly name: string;
+  readonly text: string;
+  /** Whether the file holds secrets: its content is then never printed. */
+  readonly secret: boolean;
+}
 
 /**
  * Writes each file atomically and durably. The files get the directory's owner, regardless of the calling user.

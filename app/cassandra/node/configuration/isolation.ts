@@ -8,10 +8,9 @@
 import { constants } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { readFileIfExists, writeConfiguration } from './files.ts';
+import { type RenderedFile, readFileIfExists, writeConfiguration } from './files.ts';
 import type { JoinMode } from './joining.ts';
 import { certificatesOf } from './node-secret.ts';
-import type { RenderedFile } from './render.ts';
 import { PEM_FILES } from './settings.ts';
 
 /** Holds the real internode CA certificates while the node is isolated. */

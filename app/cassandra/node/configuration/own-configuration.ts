@@ -6,11 +6,12 @@ import * as z from 'zod';
 import { readJsonSecret } from '../../../platform/secrets.ts';
 import type { RingNodeConfig } from '../config.ts';
 import { describeNode, type RingNodeDescription } from './description.ts';
-import { type Difference, type FileTexts, fileDifferences } from './differences.ts';
-import { readFileIfExists } from './files.ts';
+import { type FileTexts, fileDifferences } from './differences.ts';
+import { type RenderedFile, readFileIfExists } from './files.ts';
 import { JOIN_MODES, type JoinMode } from './joining.ts';
 import { nodeSecretSchema } from './node-secret.ts';
-import { type RenderedFile, renderNode, renderSettings } from './render.ts';
+import { renderNode, renderSettings } from './render.ts';
+import type { Difference } from './running.ts';
 
 /** Records the configuration that Cassandra last started with, to detect pending restarts. */
 export const STARTED_WITH_FILE = 'started-with.json';

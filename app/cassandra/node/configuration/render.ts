@@ -1,20 +1,13 @@
 /** Renders Cassandra's configuration files from a node's description and secret. */
 
 import type { RingNodeDescription } from './description.ts';
+import type { RenderedFile } from './files.ts';
 import { HOSTS_FILE, javaArguments } from './java-arguments.ts';
 import { logbackXml } from './logback.ts';
 import { MANAGEMENT_ACCESS_FILE, managementAccessXml } from './management-access.ts';
 import { findSecretErrors, type NodeSecret, NodeSecretUnusable } from './node-secret.ts';
 import { cassandraSettings, PEM_FILES } from './settings.ts';
 import { writeYaml } from './yaml.ts';
-
-export interface RenderedFile {
-  /** Relative to the configuration directory. */
-  readonly name: string;
-  readonly text: string;
-  /** Whether the file holds secrets: its content is then never printed. */
-  readonly secret: boolean;
-}
 
 /** The JVM argument file, for `java @FILE`. */
 export const JAVA_ARGUMENTS_FILE = 'java-arguments';

@@ -2,13 +2,23 @@
 
 import * as z from 'zod';
 import { jmxExec, jmxRead, jmxWrite, type ManagementClient } from '../management/client.ts';
-import type { Difference } from './differences.ts';
 import { yamlSettings } from './yaml.ts';
 
 const SERVICE = 'org.apache.cassandra.db:type=StorageService';
 const PROXY = 'org.apache.cassandra.db:type=StorageProxy';
 const GUARDRAILS = 'org.apache.cassandra.db:type=Guardrails';
 const MESSAGING = 'org.apache.cassandra.net:type=MessagingService';
+
+export interface Difference {
+  /** A file name, or `Cassandra` for a runtime setting. */
+  readonly place: string;
+  readonly setting: string;
+  /** Undefined when the setting is missing. */
+  readonly before: string | undefined;
+  readonly after: string | undefined;
+  /** Whether the setting can change while Cassandra runs. */
+  readonly applies: 'live' | 'restart';
+}
 
 type AttributeValue = number | boolean;
 

@@ -2,7 +2,7 @@
 
 import { badRequest, StorageRefused } from '../errors.ts';
 import { BOUNDS, LIMITS } from '../limits.ts';
-import type { RecordChange } from '../store/writer.ts';
+import type { RecordChange } from '../store/batches.ts';
 import { checkJsonShape } from './json-shape.ts';
 import { isRecordId } from './selection.ts';
 

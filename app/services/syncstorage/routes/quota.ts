@@ -2,9 +2,14 @@
 
 import { StorageRefused } from '../errors.ts';
 import { BOUNDS } from '../limits.ts';
-import { type BatchSize, bytesOnDisk, sizeOfChanges } from '../store/batches.ts';
+import {
+  type BatchSize,
+  bytesOnDisk,
+  type RecordChange,
+  sizeOfChanges,
+  type UserCollection,
+} from '../store/batches.ts';
 import type { Steps } from '../store/steps.ts';
-import type { RecordChange, UserCollection } from '../store/writer.ts';
 import type { StorageServerOptions } from './routes.ts';
 
 interface QuotaQuestion {

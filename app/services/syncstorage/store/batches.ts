@@ -9,7 +9,6 @@
 import { randomBytes } from 'node:crypto';
 import type { DatabaseSync } from 'node:sqlite';
 import { firstStepOf, inTransaction, type Steps } from './steps.ts';
-import type { RecordChange, UserCollection } from './writer.ts';
 
 const ID_BYTES = 16;
 /** Time until an uncommitted batch expires: two hours, in hundredths of a second. */
@@ -21,6 +20,20 @@ export const RECORD_BYTES = 200;
 export const SHORT_ID_BYTES = 16;
 /** Disk cost of each additional id byte. The id is stored in the table and three indexes, whose pages are not full. */
 export const ID_BYTE_COST = 5;
+
+/** A partial update of a record. Undefined fields are left unchanged. */
+export interface RecordChange {
+  readonly id: string;
+  readonly payload: string | undefined;
+  readonly sortindex: number | undefined;
+  /** Time to live from now, in seconds. */
+  readonly ttl: number | undefined;
+}
+
+export interface UserCollection {
+  readonly uid: number;
+  readonly collection: string;
+}
 
 /** The size of a batch. A record that was sent twice counts twice. */
 export interface BatchSize {

@@ -1,9 +1,8 @@
 /** Read queries of the storage service. */
 
 import type { DatabaseSync } from 'node:sqlite';
-import { ID_BYTE_COST, RECORD_BYTES, SHORT_ID_BYTES } from './batches.ts';
+import { ID_BYTE_COST, RECORD_BYTES, type RecordChange, SHORT_ID_BYTES, type UserCollection } from './batches.ts';
 import { type Page, type PageOptions, preparePages, type Selection, type StoredRecord } from './lists.ts';
-import type { RecordChange, UserCollection } from './writer.ts';
 
 /** Index entries that are counted in one step. */
 const COUNT_STEP_SIZE = 10_000;

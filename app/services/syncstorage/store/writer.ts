@@ -1,23 +1,9 @@
 /** Write operations of the storage service. Each is atomic and gets a timestamp that strictly increases per user. */
 
 import type { DatabaseSync } from 'node:sqlite';
-import { createBatches, prepareBatchFilling } from './batches.ts';
+import { createBatches, prepareBatchFilling, type RecordChange, type UserCollection } from './batches.ts';
 import { DELETION_TTL, prepareCommitStep, upsertSql } from './commits.ts';
 import { inTransaction, STEP_BYTES, type Steps } from './steps.ts';
-
-/** A partial update of a record. Undefined fields are left unchanged. */
-export interface RecordChange {
-  readonly id: string;
-  readonly payload: string | undefined;
-  readonly sortindex: number | undefined;
-  /** Time to live from now, in seconds. */
-  readonly ttl: number | undefined;
-}
-
-export interface UserCollection {
-  readonly uid: number;
-  readonly collection: string;
-}
 
 /**
  * Each write is durable when it returns its timestamp, in hundredths of a second since the epoch. A write that is too

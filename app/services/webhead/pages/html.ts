@@ -3,8 +3,9 @@
  * submission.
  */
 
-import type { PageName } from './pages.ts';
 import { type PageLanguage, type PageTexts, pageTexts } from './texts.ts';
+
+export type PageName = 'account' | 'forgot' | 'verify' | 'reset' | 'unlock';
 
 interface PageOptions {
   readonly page: PageName;

@@ -7,7 +7,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import * as z from 'zod';
 import { pathPrefixOf, rootAndPrefix } from '../../../platform/path-prefix.ts';
 import { readReleaseVersion, versionText } from '../../../platform/version.ts';
-import { pageHtml } from './html.ts';
+import { type PageName, pageHtml } from './html.ts';
 import { pageLanguage } from './texts.ts';
 
 const YEAR = 'public, max-age=31536000, immutable';
@@ -25,7 +25,6 @@ const PAGES = {
   '/v1/complete_reset_password': 'reset',
   '/v1/complete_unlock_account': 'unlock',
 } as const;
-export type PageName = (typeof PAGES)[keyof typeof PAGES];
 
 /**
  * Paths that are hard-coded in Firefox. All serve the account page, whose script picks the flow from the query string.

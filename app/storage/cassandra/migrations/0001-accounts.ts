@@ -3,8 +3,7 @@
  * including their table comments.
  */
 
-import type { Migration } from './list.ts';
-import { byTime, MOSTLY_READ, READ_AND_WRITTEN, table } from './table.ts';
+import { byTime, type Migration, MOSTLY_READ, READ_AND_WRITTEN, table } from './table.ts';
 
 export const accounts: Migration = {
   number: 1,

@@ -3,8 +3,7 @@
  * checksummed, including their table comments.
  */
 
-import type { Migration } from './list.ts';
-import { MOSTLY_READ, READ_AND_WRITTEN, table } from './table.ts';
+import { type Migration, MOSTLY_READ, READ_AND_WRITTEN, table } from './table.ts';
 
 export const assignments: Migration = {
   number: 2,

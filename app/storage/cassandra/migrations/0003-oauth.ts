@@ -1,7 +1,6 @@
 /** Adds refresh token columns to sessions, the per-account session index, and device message queues. */
 
-import type { Migration } from './list.ts';
-import { READ_AND_WRITTEN, table } from './table.ts';
+import { type Migration, READ_AND_WRITTEN, table } from './table.ts';
 
 export const oauth: Migration = {
   number: 3,

@@ -1,6 +1,6 @@
 /** Adds the email spelling with which an account's password was verified. */
 
-import type { Migration } from './list.ts';
+import type { Migration } from './table.ts';
 
 export const spellings: Migration = {
   number: 4,

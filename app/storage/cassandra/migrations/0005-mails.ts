@@ -1,7 +1,6 @@
 /** Creates the outgoing email queue. */
 
-import type { Migration } from './list.ts';
-import { byTime, READ_AND_WRITTEN, table } from './table.ts';
+import { byTime, type Migration, READ_AND_WRITTEN, table } from './table.ts';
 
 export const mails: Migration = {
   number: 5,

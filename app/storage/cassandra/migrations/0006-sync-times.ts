@@ -1,6 +1,6 @@
 /** Adds the time at which a session last obtained a Firefox Sync token. */
 
-import type { Migration } from './list.ts';
+import type { Migration } from './table.ts';
 
 export const syncTimes: Migration = {
   number: 6,

@@ -1,6 +1,6 @@
 /** Records what issued a credential, and the size of each message for the account's quota. */
 
-import type { Migration } from './list.ts';
+import type { Migration } from './table.ts';
 
 export const lineage: Migration = {
   number: 7,

@@ -8,21 +8,7 @@ import { spellings } from './0004-spellings.ts';
 import { mails } from './0005-mails.ts';
 import { syncTimes } from './0006-sync-times.ts';
 import { lineage } from './0007-lineage.ts';
-
-/** Never edit a migration that has run anywhere. Add one with the next number instead. */
-export interface Migration {
-  /** Sequential, starting at 1. */
-  readonly number: number;
-  /** As in the file's name. */
-  readonly name: string;
-  /**
-   * A release must know at least this migration to use the resulting schema. For a breaking change, this equals
-   * `number`.
-   */
-  readonly compatibleWith: number;
-  /** Idempotent CQL (`IF NOT EXISTS`, `IF EXISTS`), so that an interrupted migration can be rerun. */
-  readonly statements: readonly string[];
-}
+import type { Migration } from './table.ts';
 
 export const MIGRATIONS: readonly Migration[] = [accounts, assignments, oauth, spellings, mails, syncTimes, lineage];
 

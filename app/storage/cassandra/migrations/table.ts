@@ -1,5 +1,6 @@
 /**
- * Builds CREATE TABLE statements for migrations. Applied migrations are checksummed, so the output must never change.
+ * Defines a migration and builds its CREATE TABLE statements. Applied migrations are checksummed,
+ * so the output must never change.
  */
 
 /** Options for all tables. A table takes either plain writes or LWTs, never both; its CQL comment says which. */
@@ -15,6 +16,21 @@ const COMMON = [
 export const MOSTLY_READ = "compaction = {'class': 'UnifiedCompactionStrategy', 'scaling_parameters': 'L4'}";
 /** For tables with mixed reads and writes whose rows expire: tiered compaction. */
 export const READ_AND_WRITTEN = "compaction = {'class': 'UnifiedCompactionStrategy', 'scaling_parameters': 'T4'}";
+
+/** Never edit a migration that has run anywhere. Add one with the next number instead. */
+export interface Migration {
+  /** Sequential, starting at 1. */
+  readonly number: number;
+  /** As in the file's name. */
+  readonly name: string;
+  /**
+   * A release must know at least this migration to use the resulting schema. For a breaking change, this equals
+   * `number`.
+   */
+  readonly compatibleWith: number;
+  /** Idempotent CQL (`IF NOT EXISTS`, `IF EXISTS`), so that an interrupted migration can be rerun. */
+  readonly statements: readonly string[];
+}
 
 /** For append-only or short-lived rows: time-window compaction drops whole SSTables as they expire. */
 export function byTime(unit: 'HOURS' | 'DAYS', size: number): string {

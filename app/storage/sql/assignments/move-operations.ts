@@ -3,7 +3,7 @@
  */
 
 import type { AssignmentStore } from '../../assignment-ports.ts';
-import type { SqlStoreContext } from '../store.ts';
+import type { SqlStoreContext } from '../dialect/dialect.ts';
 import { createTransactionRunner, withStoreErrors } from '../unavailable.ts';
 import { findNode, leaveNodes } from './node-choice.ts';
 

@@ -2,7 +2,7 @@
 
 import { sql } from 'kysely';
 import type { AssignmentStore } from '../../assignment-ports.ts';
-import type { SqlStoreContext } from '../store.ts';
+import type { SqlStoreContext } from '../dialect/dialect.ts';
 import { createTransactionRunner, withStoreErrors } from '../unavailable.ts';
 import { findNode, leaveNodes, releaseBatchSize } from './node-choice.ts';
 

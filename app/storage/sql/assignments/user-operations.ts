@@ -5,8 +5,8 @@ import { RETIRED_GENERATION, type UserClaims } from '../../../domain/assignments
 import { leastUid } from '../../../domain/assignments/least-uid.ts';
 import type { Assignment, AssignmentStore, ServiceUser } from '../../assignment-ports.ts';
 import type { CredentialOperations } from '../../revoke-credentials.ts';
+import type { SqlStoreContext } from '../dialect/dialect.ts';
 import type { Tables } from '../schema.ts';
-import type { SqlStoreContext } from '../store.ts';
 import { createTransactionRunner } from '../unavailable.ts';
 import { createMoveOperations } from './move-operations.ts';
 import { type ChosenNode, chooseNode, findNode, leaveNodes, takeSlot } from './node-choice.ts';

@@ -17,3 +17,13 @@ export interface SqlConnection {
   isUniqueViolation(error: unknown): boolean;
   close(): Promise<void>;
 }
+
+export interface SqlStoreContext {
+  readonly connection: SqlConnection;
+  /** The region of the events. */
+  readonly region: string;
+  /** The host in `UID@HOST`, the address by which services know our accounts. */
+  readonly accountsHost: string;
+  /** ms since the epoch */
+  readonly now: () => number;
+}

@@ -3,7 +3,7 @@
 import { createInterface, type Interface } from 'node:readline';
 import { connectAsOperator } from '../../../../app/cassandra/admin/cql-session.ts';
 import { type Endpoint, EXIT_FAILURE, EXIT_OK, type Output } from '../../../../app/cli/options.ts';
-import { openTarget } from '../../cluster/target.ts';
+import { openTarget } from '../../cluster/open-target.ts';
 import { type CqlRunner, createRunner } from './run.ts';
 import { splitStatements } from './statements.ts';
 

@@ -4,7 +4,8 @@ import { servingRegions } from '../../../../app/cassandra/admin/cluster-plan.ts'
 import { ClusterRefused } from '../../../../app/cassandra/admin/gate.ts';
 import { explain } from '../../../../app/cli/explain.ts';
 import type { Output } from '../../../../app/cli/options.ts';
-import { type ClusterTarget, openTarget } from '../../cluster/target.ts';
+import { openTarget } from '../../cluster/open-target.ts';
+import type { ClusterTarget } from '../../cluster/target.ts';
 import { findNode } from '../find-node.ts';
 import {
   type ClusterContext,

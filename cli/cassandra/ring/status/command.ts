@@ -3,7 +3,8 @@
 import { explain } from '../../../../app/cli/explain.ts';
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../../../app/cli/options.ts';
 import { systemClock } from '../../../this-process.ts';
-import { type Backup, type Backups, type ClusterTarget, openTarget } from '../../cluster/target.ts';
+import { openTarget } from '../../cluster/open-target.ts';
+import type { Backup, Backups, ClusterTarget } from '../../cluster/target.ts';
 import { findStaleJournals } from '../restore/journals.ts';
 import { surveyNodes } from '../survey.ts';
 import { findNodeProblems, type NodeProblem, type ReportedNode } from './needs.ts';
