@@ -9,13 +9,13 @@ import { once } from 'node:events';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { setTimeout as wait } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { runStart, startBox, type TestBox } from '../../support/box.ts';
 import { descendantProcesses } from '../../support/processes.ts';
 import { tempDir } from '../../support/temp-dir.ts';
+import { eventually } from '../../support/until.ts';
 
 const START_MS = 60_000;
 const RECOVERY_TIMEOUT_MS = 50_000;
@@ -157,7 +157,7 @@ describe('a box on a terminal with --listen', () => {
     });
     terminal = spawned;
     ended = new Promise((resolve) => spawned.once('close', resolve));
-    await eventually(async () => expect(printed).toMatch(/^ready .* ms/m), START_MS);
+    await eventually(async () => expect(printed).toMatch(/^ready .* ms/m));
   }, 2 * START_MS);
   afterAll(() => {
     terminal.kill('SIGKILL');
@@ -270,20 +270,6 @@ describe('the command line', () => {
     START_MS,
   );
 });
-
-/** Retries until the callback stops throwing. */
-async function eventually(check: () => Promise<unknown>, timeoutMs = RECOVERY_TIMEOUT_MS): Promise<void> {
-  const deadline = Date.now() + timeoutMs;
-  for (;;) {
-    try {
-      await check();
-      return;
-    } catch (error) {
-      if (Date.now() > deadline) throw error;
-      await wait(100);
-    }
-  }
-}
 
 async function readSecrets(dataFolder: string): Promise<Record<string, string>> {
   const folder = join(dataFolder, 'secrets');

@@ -3,7 +3,6 @@
 import { randomBytes } from 'node:crypto';
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as wait } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { identityOf, isAlive } from '../../../tools/prove/cluster/process-identity.ts';
@@ -12,9 +11,11 @@ import { runStart, startBox, type TestBox } from '../../support/box.ts';
 import { describeRingNode } from '../../support/cassandra/describe-ring.ts';
 import { leakedSecrets } from '../../support/leaked-secrets.ts';
 import { tempDir } from '../../support/temp-dir.ts';
+import { eventually } from '../../support/until.ts';
 
 /** Allows for a busy host and for downloading the jars on the first run. */
 const START_TIMEOUT_MS = 400_000;
+const POLLING = { msMax: START_TIMEOUT_MS, everyMs: 500 };
 const STOP_TIMEOUT_MS = 100_000;
 const FAILURE_TIMEOUT_MS = 60_000;
 const PASSWORD = 'a password of the ring';
@@ -114,7 +115,7 @@ describeRingNode('a box with --store cassandra', () => {
       await eventually(async () => {
         expect(await cassandraOf(box)).not.toContain(killed);
         expect(await clientOf(box).emailStatus(sessionToken)).toMatchObject({ email });
-      });
+      }, POLLING);
     },
     START_TIMEOUT_MS,
   );
@@ -126,7 +127,7 @@ describeRingNode('a box with --store cassandra', () => {
       const processes = (await box.processes()).filter(({ command }) => command !== '');
       const identities = processes.map(({ pid }) => identityOf(pid));
       expect(await box.stop({ keepData: true })).toBe(0);
-      await eventually(async () => expect(identities.filter(isAlive)).toEqual([]));
+      await eventually(async () => expect(identities.filter(isAlive)).toEqual([]), POLLING);
       const logFolder = join(box.dataFolder, 'ring/log');
       const [last = ''] = (await readdir(logFolder)).toSorted().reverse();
       const log = await readFile(join(logFolder, last), 'utf8');
@@ -150,17 +151,3 @@ describeRingNode('a box whose Cassandra cannot start', () => {
     FAILURE_TIMEOUT_MS,
   );
 });
-
-/** Retries until the callback stops throwing. */
-async function eventually(check: () => Promise<unknown>): Promise<void> {
-  const deadline = Date.now() + START_TIMEOUT_MS;
-  for (;;) {
-    try {
-      await check();
-      return;
-    } catch (error) {
-      if (Date.now() > deadline) throw error;
-      await wait(500);
-    }
-  }
-}

@@ -6,6 +6,7 @@ import { pino } from 'pino';
 import { startPeriodicJob } from '../../../app/box/periodic-job.ts';
 import { startChild } from '../../../app/platform/child.ts';
 import { withFakeTimers } from '../../support/fake-timers.ts';
+import { until } from '../../support/until.ts';
 
 const SPAWN_TIMEOUT_MS = 60_000;
 
@@ -24,8 +25,7 @@ test('retries after synchronous and asynchronous spawn failures', async () => {
       return spawn(tries === 2 ? '/nowhere/node' : process.execPath, ['--eval', 'setInterval(() => 0, 1000)']);
     },
   });
-  const deadline = Date.now() + SPAWN_TIMEOUT_MS;
-  while (child.pid() === undefined && Date.now() < deadline) await new Promise((resolve) => setTimeout(resolve, 20));
+  await until('the process', () => child.pid() !== undefined, { msMax: SPAWN_TIMEOUT_MS });
   expect(tries).toBe(3);
   expect(logged).toEqual(['no process to be had', 'spawn /nowhere/node ENOENT']);
   await child.stop();

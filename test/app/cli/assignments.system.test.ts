@@ -18,6 +18,7 @@ import {
   startStorageNode,
 } from '../../support/storage-node.ts';
 import { createSyncUser, type SyncUser } from '../../support/sync-user.ts';
+import { until } from '../../support/until.ts';
 
 const STEP_MS = 60_000;
 const NOWHERE = 'https://gone.example.org';
@@ -218,7 +219,7 @@ test(
     expect(giveSecrets(second, rotated.stdout)).toBe(2);
     second.secrets.shift();
     const isTaken = () => box.logs().includes(`"node":"${second.url}","msg":"a storage node accepted its new secret`);
-    for (const deadline = Date.now() + STEP_MS / 2; !isTaken() && Date.now() < deadline; ) await sleep(50);
+    await until('the new secret', isTaken, { msMax: STEP_MS / 2, everyMs: 50 });
     expect(isTaken()).toBe(true);
     expect((await operate('secrets', 'show', second.url)).stderr).toBe('');
   },

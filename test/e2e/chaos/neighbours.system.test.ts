@@ -7,6 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { startBox, type TestBox } from '../../support/box.ts';
+import { eventually } from '../../support/until.ts';
 
 const START_MS = 180_000;
 const PASSWORD = 'a password without neighbours';
@@ -148,18 +149,4 @@ async function withOutage(
     killing = false;
   });
   await killer;
-}
-
-/** Repeats a request until it is served: a loaded host may respond 503, and a role that was killed often restarts after up to 10 s. */
-async function eventually(work: () => Promise<unknown>): Promise<void> {
-  const deadline = Date.now() + 60_000;
-  for (;;) {
-    try {
-      await work();
-      return;
-    } catch (error) {
-      if (Date.now() > deadline) throw error;
-      await new Promise((resolve) => setTimeout(resolve, 100));
-    }
-  }
 }

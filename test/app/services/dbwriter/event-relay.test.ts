@@ -10,6 +10,7 @@ import { createCassandraStore } from '../../../../app/storage/cassandra/store.ts
 import type { JournalEntry } from '../../../../app/storage/journal/entries.ts';
 import type { Store } from '../../../../app/storage/open.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
+import { until } from '../../../support/until.ts';
 import { simulatedCassandra } from '../../storage/cassandra/simulated-cassandra.ts';
 import { confirmationsOf, withFastClock } from '../../storage/cassandra/test-store.ts';
 import { accountOf, CREATED_AT, freshRecords, passwordOf } from '../../storage/records.ts';
@@ -48,13 +49,6 @@ const deleteAll = async (store: Store) => {
     await store.deleteAccount(account, { deadAt: CREATED_AT, onlyUnverified: false, events });
   }
 };
-const until = async (condition: () => boolean | Promise<boolean>) => {
-  const end = Date.now() + 60_000;
-  while (!(await condition())) {
-    if (Date.now() > end) throw new Error('it did not happen within 60 s');
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-};
 
 test.each([
   ['an embedded store', () => embedded],
@@ -83,12 +77,12 @@ test.each([
       },
     });
   void relay('first', true);
-  await until(() => hasDied);
+  await until('the relay to fail', () => hasDied);
   const stop = relay('second', false);
   await new Promise((resolve) => setTimeout(resolve, 100));
   expect(delivered).toHaveLength(5);
   ahead = 15_001;
-  await until(() => delivered.length >= 5 + ACCOUNTS);
+  await until('all deliveries', () => delivered.length >= 5 + ACCOUNTS);
   await stop();
   expect(new Set(delivered.filter((one) => one.startsWith('second'))).size).toBe(ACCOUNTS);
 });
@@ -112,7 +106,10 @@ test('with Cassandra, the relay revokes credentials that predate a password chan
     log: SILENT,
     everyMs: 10,
   });
-  await until(async () => (await store.findUser(user)).user?.generation === BigInt(CREATED_AT + 8));
+  await until(
+    'the new generation',
+    async () => (await store.findUser(user)).user?.generation === BigInt(CREATED_AT + 8),
+  );
   await stop();
 });
 
@@ -140,7 +137,7 @@ test('publishes events to SNS in the expected format and retries rejected ones',
   Object.assign(process.env, settings, { AWS_ACCESS_KEY_ID: 'x', AWS_SECRET_ACCESS_KEY: 'x' });
   const deliver = await deliverToTopic('arn:aws:sns:us-east-1:123456789012:events', HOST);
   const stop = startEventRelay({ store: embedded, deliver, now: Date.now, log: SILENT, everyMs: 10 });
-  await until(() => new Set(messages.map(({ uid }) => uid)).size === ACCOUNTS);
+  await until('a message per account', () => new Set(messages.map(({ uid }) => uid)).size === ACCOUNTS);
   await stop();
   server.close().closeAllConnections();
   expect(messages[0]).toEqual({ event: 'delete', uid: accountOf(0).uid, iss: HOST, ts: CREATED_AT / 1000 });
@@ -159,7 +156,7 @@ test('journals every deletion despite one journal failure and an SNS outage, the
     written.push(...entries);
   };
   const stop = startJournaling({ append }, deps);
-  await until(() => written.length > ACCOUNTS);
+  await until('the written events', () => written.length > ACCOUNTS);
   await Promise.all([stop(), stopRelay()]);
   expect(written.map(({ kind }) => kind)).toEqual([...Array(ACCOUNTS).fill('delete'), 'heartbeat']);
   expect(written[0]).toEqual({ kind: 'delete', uid: accountOf(0).uid, at: CREATED_AT });

@@ -25,6 +25,7 @@ import {
   stretched,
   TEST_KEYRING,
 } from '../../../support/store-fixture.ts';
+import { until } from '../../../support/until.ts';
 import { backingOver, memoryCluster } from '../../storage/cassandra/test-store.ts';
 import { accountOf, freshRecords } from '../../storage/records.ts';
 
@@ -101,13 +102,6 @@ describe.each([
     code: 'c0'.repeat(16),
     context: {},
   });
-  const until = async (condition: () => boolean | Promise<boolean>) => {
-    const end = Date.now() + 60_000;
-    while (!(await condition())) {
-      if (Date.now() > end) throw new Error('it did not happen within 60 s');
-      await new Promise((resolve) => setTimeout(resolve, 5));
-    }
-  };
   const hasFailed = async () => (await store.mailFailedAt({ uid: account.uid, kind: 'verify-email' })) !== undefined;
   const waiting = (minute = Math.floor(now / MINUTE_MS)) => store.waitingMails(minute, { after: '', limit: 10 });
 
@@ -117,8 +111,8 @@ describe.each([
     await startQueue(port).post(verify(), { account });
     expect(arrived).toEqual([]);
     answer();
-    await until(() => arrived.length === 1);
-    await until(async () => (await waiting()).length === 0);
+    await until('the email', () => arrived.length === 1);
+    await until('an empty queue', async () => (await waiting()).length === 0);
   });
 
   test('arrive in request order even if the first is slow', async () => {
@@ -138,7 +132,7 @@ describe.each([
     const queue = startQueue(port);
     await queue.post(verify(), { account });
     await queue.post({ kind: 'email-verified', to: account.email, context: {} }, { account });
-    await until(() => subjects.length === 2);
+    await until('two emails', () => subjects.length === 2);
     expect(subjects).toEqual(['Verify your Firefox Account', 'Firefox Account Verified']);
   });
 
@@ -154,16 +148,16 @@ describe.each([
     });
     const queue = startQueue(port);
     await withRequestId('a-1', () => queue.post(verify(), { account }));
-    await until(hasFailed);
+    await until('the failure', hasFailed);
     for (const close of closing.splice(1).reverse()) await close();
     isRefused.now = false;
     startQueue(port);
-    await until(async () => (await store.takeFeed('mails', { ...LEASE_PROBE, now })) === undefined);
+    await until('the lease', async () => (await store.takeFeed('mails', { ...LEASE_PROBE, now })) === undefined);
     expect(ids).toHaveLength(1);
     now += 5 * MINUTE_MS;
-    await until(() => ids.length === 2);
+    await until('the retry', () => ids.length === 2);
     expect(ids[1]).toBe(ids[0]);
-    await until(async () => (await waiting(Math.floor(now / MINUTE_MS) - 5)).length === 0);
+    await until('an empty queue', async () => (await waiting(Math.floor(now / MINUTE_MS) - 5)).length === 0);
     expect(await hasFailed()).toBe(false);
     expect(logged).toMatch(/the mail transport failed: .* DATA 451.*failed to send email/);
     expect(logged).toMatch(/"requestId":"a-1".*failed to send email.*\n.*"requestId":"a-1".*email sent/);
@@ -178,7 +172,7 @@ describe.each([
     });
     const queue = startQueue(port);
     await queue.post(verify(), { account });
-    await until(hasFailed);
+    await until('the failure', hasFailed);
     const [mail] = await waiting();
     if (mail === undefined) throw new Error('expected the rejected email to stay queued');
     await store.markVerified(account, { unlock: false, events: [] });
@@ -186,8 +180,8 @@ describe.each([
     expect(await waiting()).toEqual([]);
     refusal = 550;
     await queue.post(verify(), { account });
-    await until(hasFailed);
-    await until(async () => (await waiting()).length === 0);
+    await until('the failure', hasFailed);
+    await until('an empty queue', async () => (await waiting()).length === 0);
   });
 
   test('are logged and reported as failed when a full queue drops them', async () => {
@@ -198,7 +192,7 @@ describe.each([
     });
     const queue = startQueue(port, full);
     await queue.post(verify(), { account });
-    await until(hasFailed);
+    await until('the failure', hasFailed);
     const { uid, email: to } = account;
     await queue.post({ kind: 'reset-password', to, token: '', code: '', context: {} }, { account });
     expect(await waiting()).toMatchObject([{ kind: 'reset-password' }]);
@@ -206,7 +200,9 @@ describe.each([
       `"mail":"verify-email","uid":"${uid}","msg":"email queue is full: one email will not be retried"`,
     );
     await queue.post({ kind: 'password-changed', to, context: {} }, { account });
-    await until(() => /"mail":"password-changed".*"isLast":true.*failed to send email/.test(logged));
+    await until('the last attempt', () =>
+      /"mail":"password-changed".*"isLast":true.*failed to send email/.test(logged),
+    );
     expect(await store.mailFailedAt({ uid, kind: 'password-changed' })).toBe(now);
     expect(await waiting()).toMatchObject([{ kind: 'reset-password' }]);
   });
@@ -223,15 +219,15 @@ describe.each([
       const id = randomBytes(16).toString('hex');
       await store.addMail({ id, uid: account.uid, kind: `${number}`, sealed: 'a.00', takenAt }, { waitingMax: 100 });
     }
-    await until(async () => (await store.takeFeed('mails', { ...LEASE_PROBE, now })) === undefined);
+    await until('the lease', async () => (await store.takeFeed('mails', { ...LEASE_PROBE, now })) === undefined);
     now += 5 * MINUTE_MS;
-    await until(() => tries >= 20);
+    await until('20 attempts', () => tries >= 20);
     now += MINUTE_MS;
     await new Promise((resolve) => setTimeout(resolve, 50));
     expect(tries).toBe(20);
     // The next retry resumes sending.
     now += 4 * MINUTE_MS;
-    await until(() => tries >= 40);
+    await until('40 attempts', () => tries >= 40);
   });
 });
 

@@ -8,7 +8,7 @@ import { withFakeAbortTimeouts } from '../../../support/fake-timers.ts';
 import { callKeysigner, keysignerServer, REQUEST } from '../../../support/keysigner.ts';
 import { type LocalKms, startLocalKms } from '../../../support/kms.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
-import { until } from '../../../support/until.ts';
+import { eventually, until } from '../../../support/until.ts';
 
 let kms: LocalKms;
 const closing: (() => void)[] = [];
@@ -33,15 +33,7 @@ async function openKeys(...keyIds: [string, ...string[]]) {
 
 /** Waits until the public keys have been fetched. */
 async function waitForKeys(keys: Awaited<ReturnType<typeof openKeys>>) {
-  const endsAt = Date.now() + 60_000;
-  for (;;) {
-    try {
-      return keys.published();
-    } catch (error) {
-      if (Date.now() > endsAt) throw error;
-      await new Promise((resolve) => setTimeout(resolve, 20));
-    }
-  }
+  return eventually(() => keys.published(), { everyMs: 20 });
 }
 
 const isSignedBy = (publicKeyPem: string, cert: string) => {

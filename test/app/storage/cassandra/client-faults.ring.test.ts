@@ -15,6 +15,7 @@ import { createRandom } from '../../../../tools/prove/workload/random.ts';
 import { describeRing } from '../../../support/cassandra/describe-ring.ts';
 import { SEED } from '../../../support/seed.ts';
 import { SILENT } from '../../../support/store-fixture.ts';
+import { until } from '../../../support/until.ts';
 
 const HERE = 'us-east-1';
 const THERE = 'us-west-2';
@@ -23,6 +24,7 @@ const REQUEST_TIMEOUT_MS = 5000;
 /** Enough writes that every node coordinates some. */
 const WRITES_TO_ALL = 60;
 const TEST_TIMEOUT_MS = 600_000;
+const POLLING = { msMax: TEST_TIMEOUT_MS, everyMs: 250 };
 const REQUESTER = { clientAddress: '192.0.2.1' };
 
 const READ = 'SELECT uid FROM picl.sessions WHERE stored_id = ?';
@@ -73,9 +75,6 @@ describeRing('the Cassandra client under faults', () => {
     expect(error).toBeInstanceOf(StoreUnavailable);
     return { kind: findCassandraFailure(error)?.kind, outcomeUnknown: (error as StoreUnavailable).outcomeUnknown };
   };
-  const until = async (holds: () => Promise<boolean>) => {
-    while (!(await holds())) await wait(250);
-  };
 
   test(
     'reads and plain writes continue while one of three nodes is paused',
@@ -109,13 +108,13 @@ describeRing('the Cassandra client under faults', () => {
       };
       await simulateFullDisk(full, true);
       try {
-        await until(async () => (await refused()) === WRITES_TO_ALL);
+        await until('writes to be rejected', async () => (await refused()) === WRITES_TO_ALL, POLLING);
         const refusal = await failureOf(client.write(WRITE, [newId(), 'a', client.timestamp()]));
         expect(refusal).toEqual({ kind: 'full', outcomeUnknown: false });
       } finally {
         await simulateFullDisk(full, false);
       }
-      await until(async () => (await refused()) === 0);
+      await until('writes to be accepted', async () => (await refused()) === 0, POLLING);
     },
     TEST_TIMEOUT_MS,
   );
@@ -131,17 +130,24 @@ describeRing('the Cassandra client under faults', () => {
         expect((await failureOf(confirmations.rows(READ, ['none'], REQUESTER))).outcomeUnknown).toBe(false);
         await failureOf(confirmations.claims(READ_CLAIM, ['none'], REQUESTER));
         // Once the nodes detect the partition, an LWT fails before it is proposed.
-        await until(async () => {
-          const { kind, outcomeUnknown } = await failureOf(client.decide(CLAIM, ['a', newId()], 'world'));
-          return kind === 'other-region' && !outcomeUnknown;
-        });
+        await until(
+          'the LWT to be rejected',
+          async () => {
+            const { kind, outcomeUnknown } = await failureOf(client.decide(CLAIM, ['a', newId()], 'world'));
+            return kind === 'other-region' && !outcomeUnknown;
+          },
+          POLLING,
+        );
 
         await client.write(FENCE, [THERE, true, Date.now(), client.timestamp()]);
-        await until(() =>
-          confirmations.rows(READ, ['none'], REQUESTER).then(
-            (rows) => rows.length === 0,
-            () => false,
-          ),
+        await until(
+          'a confirmation read',
+          () =>
+            confirmations.rows(READ, ['none'], REQUESTER).then(
+              (rows) => rows.length === 0,
+              () => false,
+            ),
+          POLLING,
         );
         expect(await confirmations.claims(READ_CLAIM, ['none'], REQUESTER)).toEqual([]);
         await failureOf(client.decide(CLAIM, ['a', newId()], 'world'));
@@ -151,11 +157,14 @@ describeRing('the Cassandra client under faults', () => {
       }
       await cluster.waitUntilAllUp();
       // The fence and the unfence replicate late, so wait for the second.
-      await until(() =>
-        other.read(READ_FENCE, [THERE]).then(
-          ([row]) => row?.['fenced'] === false,
-          () => false,
-        ),
+      await until(
+        'no fence',
+        () =>
+          other.read(READ_FENCE, [THERE]).then(
+            ([row]) => row?.['fenced'] === false,
+            () => false,
+          ),
+        POLLING,
       );
       expect(await client.decide(CLAIM, ['a', newId()], 'world')).toEqual({ applied: true });
     },
@@ -167,11 +176,14 @@ describeRing('the Cassandra client under faults', () => {
     async () => {
       try {
         await other.write(FENCE, [HERE, true, Date.now(), other.timestamp()]);
-        await until(() =>
-          client.read(READ, ['none']).then(
-            () => false,
-            () => true,
-          ),
+        await until(
+          'reads to fail',
+          () =>
+            client.read(READ, ['none']).then(
+              () => false,
+              () => true,
+            ),
+          POLLING,
         );
         expect(await failureOf(client.read(READ, ['none']))).toEqual({ kind: 'fenced', outcomeUnknown: false });
         expect(await failureOf(client.write(WRITE, ['x', 'a', client.timestamp()]))).toMatchObject({ kind: 'fenced' });
@@ -179,11 +191,14 @@ describeRing('the Cassandra client under faults', () => {
       } finally {
         await other.write(FENCE, [HERE, false, Date.now(), other.timestamp()]);
       }
-      await until(() =>
-        client.read(READ, ['none']).then(
-          () => true,
-          () => false,
-        ),
+      await until(
+        'reads to succeed',
+        () =>
+          client.read(READ, ['none']).then(
+            () => true,
+            () => false,
+          ),
+        POLLING,
       );
       await writeAndRead();
     },
@@ -201,13 +216,21 @@ describeRing('the Cassandra client under faults', () => {
       // A coordinator may time out waiting for the killed node. Requests may fail, but never return wrong data.
       for (const result of await Promise.allSettled(pending))
         if (result.status === 'rejected') expect(result.reason).toBeInstanceOf(StoreUnavailable);
-      await until(async () => {
-        const round = await Promise.allSettled(Array.from({ length: 30 }, writeAndRead));
-        return round.every(({ status }) => status === 'fulfilled');
-      });
+      await until(
+        'all requests to succeed',
+        async () => {
+          const round = await Promise.allSettled(Array.from({ length: 30 }, writeAndRead));
+          return round.every(({ status }) => status === 'fulfilled');
+        },
+        POLLING,
+      );
       for (let round = 0; round < 30; round += 1) await writeAndRead();
       await cluster.kill(second);
-      await until(async () => (await failureOf(client.read(READ, ['none']))).kind === 'half-up');
+      await until(
+        'the loss of quorum',
+        async () => (await failureOf(client.read(READ, ['none']))).kind === 'half-up',
+        POLLING,
+      );
       const opening = await connectCassandra({ settings, now: Date.now, log: SILENT }).catch(
         (thrown: unknown) => thrown,
       );
@@ -217,11 +240,14 @@ describeRing('the Cassandra client under faults', () => {
       expect(fault?.what).toContain(`${second.address} down`);
       await Promise.all([cluster.start(first), cluster.start(second)]);
       await cluster.waitUntilAllUp();
-      await until(() =>
-        writeAndRead().then(
-          () => true,
-          () => false,
-        ),
+      await until(
+        'recovery',
+        () =>
+          writeAndRead().then(
+            () => true,
+            () => false,
+          ),
+        POLLING,
       );
     },
     TEST_TIMEOUT_MS,

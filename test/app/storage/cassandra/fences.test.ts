@@ -7,8 +7,10 @@ import type { ReadOptions, Row } from '../../../../app/storage/cassandra/client.
 import { openFences } from '../../../../app/storage/cassandra/fences.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
 import { withFakeTimers } from '../../../support/fake-timers.ts';
+import { until } from '../../../support/until.ts';
 
 const EVERY_MS = 20;
+const POLLING = { msMax: 120_000, everyMs: EVERY_MS };
 const FENCED = { region: 'us-west-2', fenced: true, at: 2000, reason: 'it burns' };
 const EAST_FENCED = { region: 'us-east-1', fenced: true, at: 1000, reason: 'so they say' };
 
@@ -24,10 +26,6 @@ async function open(
   };
   const fences = await openFences({ client, log, everyMs: EVERY_MS });
   return { fences, told: () => told.map(({ msg, fencedRegion }) => `${msg}: ${fencedRegion}`) };
-}
-
-async function until(holds: () => boolean): Promise<void> {
-  while (!holds()) await wait(EVERY_MS);
 }
 
 test('loads the fences before it resolves', async () => {
@@ -52,9 +50,9 @@ test('finds a fence that only other regions have, at startup and later', async (
   const { fences } = await open(async (level) => (level === 'each-quorum' ? elsewhere : []));
   expect(fences.isFenced('us-west-2')).toBe(true);
   elsewhere = [];
-  await until(() => !fences.isFenced('us-west-2'));
+  await until('no fence', () => !fences.isFenced('us-west-2'), POLLING);
   elsewhere = [FENCED];
-  await until(() => fences.isFenced('us-west-2'));
+  await until('the fence', () => fences.isFenced('us-west-2'), POLLING);
   fences.close();
 });
 
@@ -95,7 +93,7 @@ test('finds an older fence on the first poll after a partition heals', async () 
   });
   expect(fences.isFenced('us-west-2')).toBe(true);
   isCut = false;
-  await until(() => fences.isFenced('us-east-1'));
+  await until('the fence', () => fences.isFenced('us-east-1'), POLLING);
   expect([pollsSince, fences.isFenced('us-west-2')]).toEqual([1, false]);
   expect(told()).toEqual([
     'a region is fenced: us-west-2',
@@ -123,9 +121,9 @@ test('detects and logs each fence and unfence once', async () => {
   const { fences, told } = await open(async () => rows);
   expect(fences.isFenced('us-west-2')).toBe(false);
   rows = [FENCED];
-  await until(() => fences.isFenced('us-west-2'));
+  await until('the fence', () => fences.isFenced('us-west-2'), POLLING);
   rows = [{ ...FENCED, fenced: false }];
-  await until(() => !fences.isFenced('us-west-2'));
+  await until('no fence', () => !fences.isFenced('us-west-2'), POLLING);
   expect(told()).toEqual(['a region is fenced: us-west-2', 'a region is no longer fenced: us-west-2']);
   fences.close();
 });
@@ -141,10 +139,10 @@ test('keeps the last known state and continues polling after a failure', async (
     throw new StoreUnavailable('cut');
   };
   const before = polls;
-  await until(() => polls >= before + 3);
+  await until('three more polls', () => polls >= before + 3, POLLING);
   expect(fences.isFenced('us-west-2')).toBe(true);
   read = () => [];
-  await until(() => !fences.isFenced('us-west-2'));
+  await until('no fence', () => !fences.isFenced('us-west-2'), POLLING);
   fences.close();
 });
 
@@ -160,7 +158,7 @@ test('never overlaps polls, and stops after close', async () => {
     inFlight -= 1;
     return [];
   });
-  await until(() => polls >= 3);
+  await until('three polls', () => polls >= 3, POLLING);
   fences.close();
   const before = polls;
   await wait(8 * EVERY_MS);

@@ -5,7 +5,6 @@ import { once } from 'node:events';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, expect, test } from '@jest/globals';
 import { namespacesOf } from '../../../../tools/prove/cluster/network.ts';
 import type { TestClusterDescription } from '../../../../tools/prove/cluster/plan.ts';
@@ -14,10 +13,12 @@ import { runFiles } from '../../../../tools/prove/cluster/run-files.ts';
 import { supervisorClient } from '../../../../tools/prove/cluster/supervisor-client.ts';
 import { startTestCluster } from '../../../../tools/prove/cluster/use-cluster.ts';
 import { describeRing } from '../../../support/cassandra/describe-ring.ts';
+import { until } from '../../../support/until.ts';
 
 /** Generous, for a host that is running other tests. */
 const TEST_TIMEOUT_MS = 120_000;
 const CLEANUP_TIMEOUT_MS = 90_000;
+const POLLING = { msMax: CLEANUP_TIMEOUT_MS, everyMs: 50 };
 
 interface Owned {
   readonly owner: number;
@@ -63,14 +64,6 @@ async function spawnOwner(): Promise<Owned> {
   };
 }
 
-async function until(holds: () => boolean): Promise<void> {
-  const deadline = Date.now() + CLEANUP_TIMEOUT_MS;
-  while (!holds()) {
-    if (Date.now() > deadline) throw new Error(`condition not met within ${CLEANUP_TIMEOUT_MS} ms`);
-    await sleep(50);
-  }
-}
-
 function leftoversOf({ processes, runFolder, slot }: Owned) {
   return {
     processes: processes.filter(isAlive).length,
@@ -86,7 +79,7 @@ describeRing('a test cluster', () => {
       const owned = await spawnOwner();
       expect(leftoversOf(owned)).toEqual({ processes: 3, namespaces: 5, folder: true });
       kill(owned.owner);
-      await until(() => !leftoversOf(owned).folder && leftoversOf(owned).processes === 0);
+      await until('the cleanup', () => !leftoversOf(owned).folder && leftoversOf(owned).processes === 0, POLLING);
       expect(leftoversOf(owned)).toEqual({ processes: 0, namespaces: 0, folder: false });
     },
     TEST_TIMEOUT_MS,
@@ -97,7 +90,7 @@ describeRing('a test cluster', () => {
     async () => {
       const owned = await spawnOwner();
       kill(owned.supervisor);
-      await until(() => leftoversOf(owned).processes === 0);
+      await until('the processes to exit', () => leftoversOf(owned).processes === 0, POLLING);
       expect(leftoversOf(owned)).toEqual({ processes: 0, namespaces: 5, folder: true });
       const next = await startTestCluster({ nodesPerRegion: 1, begins: 'bare' });
       try {
