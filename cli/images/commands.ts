@@ -13,11 +13,12 @@ import {
   type ImageKind,
 } from '../../regions/derived.ts';
 import { loadEnvironmentsWithoutImages } from '../../regions/environments.ts';
+import type { RecordedImages } from '../../regions/schema.ts';
+import { describeAmi, findAmiErrors } from './amis.ts';
 import { type BakeDeps, bakedAmis, bakeImages } from './bake.ts';
 import { currentContentHashes } from './current-images.ts';
 import { type AmisByRegion, recordImages } from './record.ts';
 import { readRecordedImages } from './recorded-file.ts';
-import { verifyImages } from './verify.ts';
 
 const POLL_MS = 30_000;
 
@@ -123,4 +124,30 @@ function readAmi(text: string, previous: AmisByRegion): AmisByRegion {
 
 function printLine(line: string): void {
   process.stdout.write(`${line}\n`);
+}
+
+interface VerifiedImage {
+  /** The AMI's path in the record, for example `service[0].amis.us-east-1`. */
+  readonly path: string;
+  readonly ami: string;
+  readonly faults: readonly string[];
+}
+
+/** Checks the owner, state and tags of each recorded AMI. EC2 errors propagate. */
+async function verifyImages(
+  recorded: RecordedImages,
+  ec2Of: (region: string) => EC2Client,
+): Promise<readonly VerifiedImage[]> {
+  const entries = IMAGE_KINDS.flatMap((kind) =>
+    recorded[kind].flatMap(({ contentHash, owner, amis }, index) =>
+      Object.entries(amis).map(([region, ami]) => ({ kind, contentHash, owner, region, ami, index })),
+    ),
+  );
+  return Promise.all(
+    entries.map(async ({ kind, contentHash, owner, region, ami, index }) => ({
+      path: `${kind}[${index}].amis.${region}`,
+      ami,
+      faults: findAmiErrors(await describeAmi(ec2Of(region), ami), { kind, contentHash, owner }),
+    })),
+  );
 }

@@ -3,7 +3,7 @@
 import { ACCEPTED_FILE } from '../guard/accepted.ts';
 import { RETAINED_TEXT } from '../guard/changes.ts';
 import { isBlocking } from '../guard/refusal.ts';
-import { costTable } from './cost-table.ts';
+import type { CostChange } from './costs.ts';
 import type { InstanceChange } from './instances.ts';
 import type { LossLine } from './losses.ts';
 import type { PermissionChange } from './permissions.ts';
@@ -27,6 +27,9 @@ const RENEWALS: Readonly<Record<InstanceChange['renewal'], string>> = {
   'next start': 'Running instances are unaffected; the change applies to the next launch.',
   'none needed': '',
 };
+
+/** Smaller changes (dollars per month) appear only in the total. */
+const SHOWN_MIN = 1;
 
 export function reviewMarkdown(review: Review): string {
   const { conditions, others, settings, costs, deploy } = review;
@@ -200,4 +203,29 @@ function withContactHint(lines: readonly string[]): readonly string[] {
 
 function stepLines({ commands, afterwards }: DeployStep): readonly string[] {
   return afterwards === undefined ? commands : [...commands, `# ${afterwards}`];
+}
+
+/** Formats a review's cost changes as a Markdown table. */
+function costTable(costs: readonly CostChange[]): readonly string[] {
+  if (costs.length === 0) return [];
+  return ['| | before | after | change |', '|---|--:|--:|--:|', ...costs.flatMap(environmentRows)];
+}
+
+function environmentRows({ environment, before, after, items, unknown }: CostChange): readonly string[] {
+  return [
+    ...(items.length === 0 ? [] : [row(`**${environment}**`, before, after)]),
+    ...items
+      .filter((item) => Math.abs(item.after - item.before) >= SHOWN_MIN)
+      .map((item) => row(item.what, item.before, item.after)),
+    ...(unknown === undefined ? [] : [`| ${environment}: ${unknown} | | | |`]),
+  ];
+}
+
+function row(what: string, before: number, after: number): string {
+  const sign = after < before ? '-' : '+';
+  return `| ${what} | ${dollars(before)} | ${dollars(after)} | ${sign}${dollars(Math.abs(after - before))} |`;
+}
+
+function dollars(amount: number): string {
+  return `${amount.toLocaleString('en-US', { maximumFractionDigits: 0 })} $`;
 }

@@ -1,8 +1,9 @@
 /** Assembles the review of an infrastructure change from its sections. */
 
 import { isDeepStrictEqual } from 'node:util';
+import { keyOf } from '../assembly.ts';
 import { type BeforeAfter, environmentOf, filterByEnvironment, pairsOf, RELEASES } from '../guard/before-after.ts';
-import type { Comparison } from '../guard/compare.ts';
+import { type Comparison, compareStacks } from '../guard/compare.ts';
 import { isBlocking } from '../guard/refusal.ts';
 import type { ReleaseLag } from '../images/release-lag.ts';
 import { type Condition, conditionsOf } from './conditions.ts';
@@ -23,7 +24,6 @@ import { newMigrations } from './releases.ts';
 import { type SettingChange, settingChanges } from './settings.ts';
 import { withoutRepeatedSetup } from './setup-steps.ts';
 import type { ProgramChanges, SourceChanges } from './sources.ts';
-import { withoutRefused } from './without-refused.ts';
 
 /** How changed application code reaches each environment. */
 export interface ProgramChange extends ProgramChanges {
@@ -169,4 +169,25 @@ function programChange(comparison: Comparison, { programs, lags, recorded }: Sou
         ...lags.get(environment),
       })),
   };
+}
+
+/**
+ * Restores each resource that has a blocking finding to its base version, then compares the stacks again.
+ * @returns undefined if a finding cannot be reverted that way, for example because it concerns an entire stack.
+ */
+function withoutRefused(comparison: Comparison): Comparison | undefined {
+  const { before, after, refusals, abandoned, accepted } = comparison;
+  const refused = new Set(refusals.filter(isBlocking).map(({ resource }) => resource));
+  if (refused.size === 0) return comparison;
+  const restored = pairsOf(comparison).filter((pair) => refused.has(keyOf(pair)));
+  if (restored.length < refused.size) return undefined;
+  const revertedStacks = after.map((stack) => {
+    const baseResources = restored
+      .filter((pair) => pair.stack === stack)
+      .map(({ id, former }) => [id, former] as const);
+    if (baseResources.length === 0) return stack;
+    const resources = { ...stack.template.Resources, ...Object.fromEntries(baseResources) };
+    return { ...stack, template: { ...stack.template, Resources: resources } };
+  });
+  return compareStacks({ before: [...before, ...abandoned], after: revertedStacks }, accepted);
 }

@@ -1,10 +1,11 @@
 /** The HTTP server of the storage service. */
 
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { parseHawkHeader } from '../../platform/hawk/header.ts';
+import { portOf, verifyHawkMac } from '../../platform/hawk/mac.ts';
 import { createHttpServer, type HttpServerOptions, registerProbes } from '../../platform/http-server.ts';
 import { createLogThrottle, type Log } from '../../platform/log.ts';
 import { readReleaseVersion } from '../../platform/version.ts';
-import { signatureErrorOf } from './call-signature.ts';
 import { boundConnections } from './connections.ts';
 import { NoSuchRecord, REASONS, StorageRefused, unavailable } from './errors.ts';
 import { createFailureLog, type Failure } from './failure-log.ts';
@@ -167,4 +168,18 @@ function sendError(reply: FastifyReply, { statusCode, reason, lastModified }: St
   return statusCode === 304 || statusCode === 412
     ? reply.send()
     : reply.type('application/json').send(String(REASONS[reason]));
+}
+
+/**
+ * Checks a dbwriter's signature before the body is read, so that unauthenticated callers cannot consume memory.
+ * The route checks the timestamp and payload hash afterwards. @returns the error message, if any
+ */
+function signatureErrorOf(request: FastifyRequest, { url, secrets }: ServiceCalls): string | undefined {
+  const header = parseHawkHeader(request.headers.authorization ?? '');
+  if (header === undefined) return 'no Hawk signature';
+  const secret = [secrets.current, secrets.previous].find((one) => one?.id === header.id);
+  if (secret === undefined) return 'unknown caller';
+  const own = new URL(url);
+  const signed = { method: request.method, resource: request.url, host: own.hostname, port: portOf(own) };
+  return verifyHawkMac(Buffer.from(secret.key, 'hex'), header, signed) ? undefined : 'wrong signature';
 }

@@ -8,7 +8,13 @@ import type { AssignmentStore } from '../assignment-ports.ts';
 import type { AccountStore } from '../ports.ts';
 import { createAccountLifecycle } from './account-lifecycle.ts';
 import { createAccountOperations } from './account-operations.ts';
-import { createAssignmentOperations } from './assignments/assignment-operations.ts';
+import { createLeftDataOperations } from './assignments/left-data-operations.ts';
+import { createMoveOperations } from './assignments/move-operations.ts';
+import { createNodeList } from './assignments/node-list.ts';
+import { createNodeOperations } from './assignments/node-operations.ts';
+import { createNodeSlots } from './assignments/node-slots.ts';
+import { findUser } from './assignments/reader.ts';
+import { createUserOperations } from './assignments/user-operations.ts';
 import { createDeviceCommandOperations } from './device-command-operations.ts';
 import { createDeviceOperations } from './device-operations.ts';
 import { createEventFeed } from './events.ts';
@@ -58,5 +64,26 @@ export function createCassandraStore({
       await assignments.giveBack().catch(() => undefined);
       await reader.close();
     },
+  };
+}
+
+/**
+ * Combines the user and storage node operations, which share a node list cache and a pool of reserved slots.
+ * @returns the operations and `giveBack`, which releases the reserved slots and must be called before the client is
+ * closed.
+ */
+function createAssignmentOperations(
+  context: StoreContext,
+): Omit<AssignmentStore, 'ping' | 'close'> & { giveBack(): Promise<void> } {
+  const slots = createNodeSlots(context);
+  const { nodesOf, forget } = createNodeList(context);
+  const shared = { ...context, slots, nodesOf };
+  return {
+    findUser: (user) => findUser(user, { read: context.client.read, nodesOf }),
+    ...createUserOperations(shared),
+    ...createNodeOperations({ ...shared, forgetNodes: forget }),
+    ...createLeftDataOperations(shared),
+    ...createMoveOperations(shared),
+    giveBack: slots.close,
   };
 }

@@ -1,7 +1,8 @@
 /** Opens a region's journal, in a file or in CloudWatch Logs. */
 
-import { type JournalEntry, readEntry } from './entries.ts';
-import { fileLines } from './file.ts';
+import { existsSync } from 'node:fs';
+import { appendFile, open } from 'node:fs/promises';
+import { type JournalEntry, type LineLog, readEntry } from './entries.ts';
 import { logGroupLines } from './log-group.ts';
 
 export interface Journal {
@@ -27,6 +28,17 @@ export function openJournal(location: string): Journal {
         const entry = readEntry(line);
         if (entry !== undefined) yield entry;
       }
+    },
+  };
+}
+
+/** A file backend for the journal, for test clusters. The file is never truncated. */
+function fileLines(path: string): LineLog {
+  return {
+    // Start with a newline, in case the previous writer crashed mid-line.
+    append: (lines) => appendFile(path, `\n${lines.join('\n')}`, { flush: true, mode: 0o600 }),
+    read: async function* () {
+      if (existsSync(path)) yield* (await open(path)).readLines();
     },
   };
 }

@@ -4,8 +4,10 @@ import { availableParallelism } from 'node:os';
 import { normalizeEmail } from '../../../app/domain/accounts/email-address.ts';
 import { storedTokenId } from '../../../app/domain/accounts/sealing.ts';
 import { STATEMENTS } from '../../../app/storage/cassandra/statements.ts';
+import { fetchCassandra } from '../../../cli/cassandra/jars.ts';
 import { missingClusterPrerequisites } from '../../prove/cluster/prerequisites.ts';
 import type { TestCluster } from '../../prove/cluster/test-cluster.ts';
+import { startTestCluster, useTestCluster } from '../../prove/cluster/use-cluster.ts';
 import { type BenchRow, compareWithBaseline } from '../bench-row.ts';
 import { createCpuMeter } from '../cpu-time.ts';
 import { type Services, startServices } from '../services.ts';
@@ -13,7 +15,6 @@ import { expectOk, rateOfAll, startBareCassandra, startCreateLoad, startGenerato
 import type { Sequence } from './bare-ring.ts';
 import { createAll } from './create.ts';
 import { createRecorder } from './creations.ts';
-import { hasRunningCluster, useSharedCluster } from './shared-cluster.ts';
 
 const CORES = availableParallelism();
 const ROUNDS = 9;
@@ -75,6 +76,9 @@ export const cassandraStatusPoll: BenchRow = {
   },
 };
 
+/** PICL_IDP_RING names the directory of a cluster that is already running. */
+const hasRunningCluster = () => process.env['PICL_IDP_RING'] !== undefined;
+
 function pollSequence(storedId: string, normalizedEmail: string): Sequence {
   const consistency = 'localQuorum';
   return [
@@ -126,4 +130,28 @@ function dbwriterOf(services: Services): { readonly url: string; readonly secret
 function servingRegionsOf({ description }: TestCluster): { region: string; regions: readonly string[] } {
   const regions = description.regions.filter(({ holds }) => holds === 'everything').map(({ name }) => name);
   return { region: regions[0] ?? '', regions };
+}
+
+interface SharedCluster {
+  readonly ring: TestCluster;
+  /** Time to start the cluster and create its roles, keyspaces and tables, excluding the download. */
+  readonly readySeconds: number;
+}
+
+let shared: Promise<SharedCluster> | undefined;
+
+/**
+ * The Cassandra cluster that benchmarks share. It starts on first use and stops with the run, unless it was already
+ * running.
+ */
+function useSharedCluster(): Promise<SharedCluster> {
+  shared ??= start();
+  return shared;
+}
+
+async function start(): Promise<SharedCluster> {
+  if (!hasRunningCluster()) await fetchCassandra();
+  const startedAt = performance.now();
+  const ring = await (hasRunningCluster() ? useTestCluster() : startTestCluster());
+  return { ring, readySeconds: (performance.now() - startedAt) / 1000 };
 }

@@ -1,11 +1,18 @@
 /** The supervisor's side of a test cluster: startup, fault injection and recovery. */
 
 import { join } from 'node:path';
-import type { StepProgress } from '../../../app/cassandra/admin/initialize-cluster.ts';
+import { openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
+import {
+  type InitializeOptions,
+  initializeCluster,
+  type StepProgress,
+} from '../../../app/cassandra/admin/initialize-cluster.ts';
 import type { Admission } from '../../../app/cassandra/node/configuration/admit.ts';
 import { JOIN_MODES } from '../../../app/cassandra/node/configuration/joining.ts';
+import { ringFileTarget } from '../../../cli/cassandra/cluster/ring-file.ts';
+import { loginsOf } from '../../../cli/cassandra/cluster/target.ts';
 import { fetchCassandra } from '../../../cli/cassandra/jars.ts';
-import { bringUp } from './bring-up.ts';
+import { runner, systemClock } from '../../../cli/this-process.ts';
 import { type ClusterNetwork, makeNetwork } from './network.ts';
 import { createNodeProcesses, type NodeProcesses, type NodeStatus } from './node-processes.ts';
 import { ACCOUNTS_HOST, everyRegion, planRegions, type TestClusterDescription, type TestNode } from './plan.ts';
@@ -222,4 +229,27 @@ function createLinks(
 function stopwatch(): () => string {
   const startedAt = Date.now();
   return () => `${((Date.now() - startedAt) / 1000).toFixed(1)} s`;
+}
+
+/**
+ * Initializes roles, keyspaces and tables, as `picl-idp cluster init --ring` does.
+ * @param file the cluster description. Its supervisor must be running.
+ */
+async function bringUp(file: string, onProgress: InitializeOptions['onProgress']): Promise<void> {
+  const target = ringFileTarget(file, { contact: undefined });
+  const { plan, contact } = target;
+  const hosts = target.openHosts();
+  const deps: InitializeOptions = {
+    ...{ plan, contact, hosts, onProgress },
+    logins: await loginsOf(target),
+    atOnce: plan.nodes.length,
+    runner: runner(),
+    open: openCqlSession,
+    clock: systemClock,
+  };
+  try {
+    await initializeCluster(deps);
+  } finally {
+    await hosts.close();
+  }
 }

@@ -3,18 +3,22 @@
  */
 
 import { join } from 'node:path';
+import { asArray, asObject } from '../../../cli/assembly.ts';
 import type { Moto } from '../../moto/moto.ts';
+import { readInstances } from '../instances/instances.ts';
 import { createSerialQueue } from '../network/change-queue.ts';
 import type { EmulatedAccount, LoadBalancers, Network, TargetHealth } from '../world.ts';
-import { type LoadBalancer, readLoadBalancers } from './declared.ts';
+import { type LoadBalancer, readLoadBalancers, type TargetGroup } from './declared.ts';
 import type { Timing } from './haproxy-config.ts';
 import { type RunningBalancer, startBalancer } from './proxy.ts';
-import type { TargetsByGroup } from './target-tracker.ts';
-import { readTargets } from './targets.ts';
+import type { RegisteredTarget, TargetsByGroup } from './target-tracker.ts';
 
 /** The sandbox has a private `/run`. */
 const FOLDER = '/run/balancers';
 const POLL_INTERVAL_MS = 1000;
+
+/** Moto states that mean "registered". The proxy determines the actual health. */
+const REGISTERED: readonly unknown[] = ['healthy', 'unhealthy', 'initial'];
 
 export interface LoadBalancersOptions extends Partial<Timing> {
   readonly network: Network;
@@ -82,4 +86,28 @@ async function targetsOf(moto: Moto, balancers: readonly LoadBalancer[]): Promis
     return [region, await readTargets(moto, region, groups)] as const;
   });
   return new Map(await Promise.all(regions));
+}
+
+/**
+ * Reads the targets that Auto Scaling, a template or an API call registered in moto.
+ * @param groups the target groups of one region. DescribeInstances is slow in moto, so all groups share one call.
+ */
+async function readTargets(moto: Moto, region: string, groups: readonly TargetGroup[]): Promise<TargetsByGroup> {
+  const instances = await readInstances(moto, region);
+  const addresses = new Map(instances.map(({ id, interfaces: [first] }) => [id, first?.address]));
+  const found = groups.map(async ({ arn, name }) => {
+    const parameters = { TargetGroupArn: arn };
+    const response = await moto.call({ service: 'elbv2', region, operation: 'DescribeTargetHealth', parameters });
+    const targets = asArray(asObject(response as never)['TargetHealthDescriptions'])
+      .map(asObject)
+      .filter(({ TargetHealth: health }) => REGISTERED.includes(asObject(health)['State']))
+      .flatMap(({ Target: target }): RegisteredTarget[] => {
+        const id = String(asObject(target)['Id']);
+        const address = id.startsWith('i-') ? addresses.get(id) : id;
+        // A terminated instance stays registered until Auto Scaling deregisters it.
+        return address === undefined ? [] : [{ id, address, port: Number(asObject(target)['Port']) }];
+      });
+    return [name, targets] as const;
+  });
+  return new Map(await Promise.all(found));
 }

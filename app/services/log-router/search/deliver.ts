@@ -3,8 +3,7 @@
 import { setTimeout as wait } from 'node:timers/promises';
 import { createLogThrottle, type Log } from '../../../platform/log.ts';
 import { createRestartBackoff } from '../../../platform/restart-backoff.ts';
-import { classifyResult, NO_RESPONSE, type Verdict } from './bulk-results.ts';
-import type { LineToStore, SearchClient } from './client.ts';
+import type { BulkItemResult, LineToStore, SearchClient } from './client.ts';
 import type { LineResult, RefusedLines } from './refused-lines.ts';
 
 /** About three seconds. Lines that still fail while others succeed are moved to the postponed queue. */
@@ -17,6 +16,15 @@ const POSTPONING_MS = 60_000;
 /** If this many lines are rejected individually and none is stored, OpenSearch is the cause and bisection stops. */
 const MAX_SINGLE_REJECTIONS = 8;
 const LOG_EVERY_MS = 60_000;
+
+/** The document was created, or already existed. */
+const STORED_STATUSES = [201, 409];
+/** OpenSearch is overloaded, write-blocked or not set up. The line itself is not the cause. */
+const RETRYABLE_STATUSES = [401, 403, 404, 429, 502, 503, 504];
+/** The error type, with status 400, when OpenSearch cannot create more indices. */
+const INDEX_LIMIT_ERROR = 'validation_exception';
+/** The result for a line that got no response. */
+const NO_RESPONSE: BulkItemResult = { status: 0 };
 
 /** Resolves once every line is indexed, postponed or permanently rejected. @throws if `signal` aborts first */
 export type Deliver = (lines: readonly LineToStore[], signal: AbortSignal) => Promise<void>;
@@ -138,4 +146,21 @@ function byVerdict(lines: readonly LineResult[]): Partial<Record<Verdict, readon
 /** Omits OpenSearch's error message, which quotes the line. */
 function reasonOf({ why: { status, error } }: LineResult) {
   return { statusCode: status, code: error?.type };
+}
+
+type Verdict =
+  | 'stored'
+  /** Permanently rejected: a retry cannot succeed. */
+  | 'refused'
+  /** A temporary failure: retry later. */
+  | 'later'
+  /** Unknown cause: the line itself may be triggering the failure. */
+  | 'suspect';
+
+/** Classifies the per-item results of an OpenSearch bulk request. */
+function classifyResult({ status, error, isOfRequest = false }: BulkItemResult): Verdict {
+  if (STORED_STATUSES.includes(status)) return 'stored';
+  if (status === NO_RESPONSE.status || RETRYABLE_STATUSES.includes(status) || error?.type === INDEX_LIMIT_ERROR)
+    return 'later';
+  return (status === 400 || status === 413) && !isOfRequest ? 'refused' : 'suspect';
 }

@@ -1,9 +1,9 @@
 /** Parses and validates the records in upload bodies. */
 
+import { endOfJsonString } from '../../../platform/json-depth.ts';
 import { badRequest, StorageRefused } from '../errors.ts';
 import { BOUNDS, LIMITS } from '../limits.ts';
 import type { RecordChange } from '../store/batches.ts';
-import { checkJsonShape } from './json-shape.ts';
 import { isRecordId } from './selection.ts';
 
 const SORTINDEX_MAX = 999_999_999;
@@ -130,4 +130,29 @@ function isAbsentOrWithin(value: unknown, min: number, max: number): value is nu
   return (
     value === undefined || value === null || (Number.isInteger(value) && Number(value) >= min && Number(value) <= max)
   );
+}
+
+/**
+ * Bounds the depth and the number of values before parsing: 2.5 MB of tiny values takes 0.5 s and 300 MB.
+ * Text that is not JSON may pass; the parser rejects it. @throws StorageRefused 400
+ */
+function checkJsonShape(text: string): void {
+  const tokens = /["[\]{},]/g;
+  let [depth, values, strings] = [0, 0, 0];
+  for (let token = tokens.exec(text); token !== null; token = tokens.exec(text)) {
+    if (token[0] === '"') {
+      strings += 1;
+      tokens.lastIndex = endOfJsonString(text, token.index) + 1;
+    } else if (token[0] === ']' || token[0] === '}') depth -= 1;
+    else {
+      values += 1;
+      if (token[0] !== ',') depth += 1;
+    }
+    if (depth < 0) throw badRequest('the body is not JSON', 'invalidRecord');
+    if (depth > BOUNDS.jsonDepth)
+      throw badRequest(`the body is nested more than ${BOUNDS.jsonDepth} levels deep`, 'invalidRecord');
+    // A field has up to two strings.
+    if (Math.max(values, strings / 2) > BOUNDS.jsonValues)
+      throw badRequest(`the body has more than ${BOUNDS.jsonValues} JSON values`, 'tooLarge');
+  }
 }
