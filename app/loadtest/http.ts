@@ -2,6 +2,7 @@
 
 import { NetworkError } from '../client/errors.ts';
 import { createFailoverPool } from '../platform/failover/pool.ts';
+import { tryParseJson } from '../platform/json-depth.ts';
 import { getOrAdd } from './recorder.ts';
 
 /** Longer than a password hash may wait in a webhead's queue, so that the service's own error is seen. */
@@ -36,7 +37,7 @@ export function createHttp(onHop: (ms: number) => void) {
       });
     const [, hopMs] = HOP.exec(String(response.headers['server-timing'])) ?? [];
     if (hopMs !== undefined) onHop(Number(hopMs));
-    return { status: response.statusCode, body: parseJson(response.body.toString()) };
+    return { status: response.statusCode, body: tryParseJson(response.body.toString()) };
   };
 
   /** The subset of `fetch` that the client library uses, at half the CPU cost. */
@@ -51,12 +52,4 @@ export function createHttp(onHop: (ms: number) => void) {
     fetch: fetch as unknown as typeof globalThis.fetch,
     close: () => Promise.all([...pools.values()].map((pool) => pool.close())),
   };
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -1,6 +1,7 @@
 /** Derives the credentials of seeded accounts from one secret, so that load generators need no list of them. */
 
 import { createHmac, hkdfSync } from 'node:crypto';
+import { tryParseJson } from '../platform/json-depth.ts';
 
 /** This name is reserved, so no email can be delivered to it. @see RFC 6761, 6.4 */
 const DOMAIN = 'loadtest.invalid';
@@ -40,12 +41,7 @@ export function seededAccounts(secret: string): SeededAccounts {
 }
 
 function privateValue(secret: string): string {
-  let x: unknown;
-  try {
-    x = JSON.parse(secret)?.x;
-  } catch {
-    // The parser's message quotes the secret, so it is not passed on.
-  }
+  const x: unknown = Object(tryParseJson(secret)).x;
   if (typeof x === 'string' && /^[0-9a-f]+$/i.test(x)) return x.toLowerCase();
   throw new RangeError(
     'the load test secret must be JSON of the form {"x":"HEX"}: use the secret loadtest-key/private',

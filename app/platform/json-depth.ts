@@ -1,4 +1,4 @@
-/** Bounds the nesting depth of JSON text before it is parsed. */
+/** Parses JSON text, and bounds its nesting depth. */
 
 /**
  * Levels of arrays and objects. No protocol here needs more than ten. `JSON.parse` accepts any depth, but `JSON.stringify`, schemas
@@ -81,4 +81,13 @@ export function endOfJsonString(text: string, start: number): number {
     if (backslashes % 2 === 0) return quote;
   }
   return text.length;
+}
+
+/** Returns undefined for invalid JSON, and discards the error, which may quote a secret. It does not bound the depth. */
+export function tryParseJson(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
 }

@@ -1,6 +1,6 @@
 /** Finds Cassandra nodes whose repair is overdue. A repair must run before tombstones expire. */
 
-import { REPAIR_DAYS_MAX } from '../../app/cassandra/node/repair/records.ts';
+import { REPAIR_DAYS_MAX } from '../../app/cassandra/node/config.ts';
 import type { ClusterTarget } from '../cassandra/cluster/target.ts';
 import type { Finding } from './finding.ts';
 

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import type { DescribeSecretCommandOutput, SecretsManagerClient } from '@aws-sdk/client-secrets-manager';
 import type * as z from 'zod';
 import { bounded, failed } from '../../app/cli/aws.ts';
+import { tryParseJson } from '../../app/platform/json-depth.ts';
 import type { DeclaredSecret } from './declared-secrets.ts';
 
 export interface SecretState {
@@ -192,17 +193,8 @@ function hashOf(text: string): string {
 }
 
 function parseValue<Schema extends z.ZodType>(name: string, text: string | undefined, schema: Schema): z.infer<Schema> {
-  const parsed = schema.safeParse(parseJson(text ?? ''));
+  const parsed = schema.safeParse(tryParseJson(text ?? ''));
   if (parsed.success) return parsed.data;
   const fields = parsed.error.issues.map(({ path, code }) => `${path.join('.') || '(root)'} (${code})`);
   throw new Error(`secret ${name} has invalid fields: ${fields.join(', ')}`);
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    // Discard the error, because its message would quote the secret.
-    return undefined;
-  }
 }

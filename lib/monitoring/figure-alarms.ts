@@ -3,6 +3,7 @@
  * region.
  */
 
+import { CERTIFICATE_DAYS_MIN, REPAIR_DAYS_MAX, VOLUME_PERCENT_MAX } from '../../app/cassandra/node/config.ts';
 import { isPrimary, witnessRegion } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
 import { type ImageSources, ringImage } from '../image/start-image.ts';
@@ -13,11 +14,6 @@ import type { Alarms, Metric } from './alarms.ts';
 
 const FIVE_MINUTES_SECONDS = 300;
 const HOUR_SECONDS = 3600;
-/** A compaction can need as much free space as the data that it merges. At 90%, a node reports itself unhealthy. */
-const VOLUME_PERCENT_MAX = 70;
-const CERTIFICATE_DAYS_MIN = 60;
-/** Fires at seven full days, when two consecutive repairs have failed and tombstones expire in three days. */
-const REPAIR_DAYS_MAX = 6;
 /** Restarts per five minutes across all instances. One process that crashes at startup causes about 30. */
 const RESTARTS_MAX = 10;
 const SEARCH_WAIT_SECONDS_MAX = 600;

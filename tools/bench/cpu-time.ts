@@ -5,13 +5,9 @@
 
 import { readFile } from 'node:fs/promises';
 import { descendantProcesses } from '../../test/support/processes.ts';
+import { cpuMsOf } from '../loadtest/targets/cpu.ts';
 import type { Services } from './services.ts';
 
-/** `/proc` reports CPU time in ticks of 10 ms. */
-const TICK_MS = 10;
-/** Indexes of utime and stime in `/proc/PID/stat`, counted after the process name, which can contain spaces. */
-const UTIME = 11;
-const STIME = 12;
 const STRETCHER = /\bstretcher\.js\b/;
 
 export interface CpuMeter {
@@ -52,7 +48,5 @@ async function timesOf({ roles, process }: Services): Promise<ReadonlyMap<string
 
 /** Returns the total CPU time of a process in ms. */
 export async function cpuTimeOf(pid: number): Promise<number> {
-  const stat = await readFile(`/proc/${pid}/stat`, 'utf8');
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-  return TICK_MS * (Number(fields[UTIME]) + Number(fields[STIME]));
+  return cpuMsOf(await readFile(`/proc/${pid}/stat`, 'utf8'));
 }

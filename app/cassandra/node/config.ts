@@ -18,6 +18,17 @@ import {
 
 const SEEDS_MAX = 12;
 
+// The alarms and `ring status` share these three thresholds.
+/** A compaction can need as much free space as it merges, and resizing takes a day. At 90%, a node is unhealthy. */
+export const VOLUME_PERCENT_MAX = 70;
+/** Renewal takes only minutes, but the warning period must allow for holidays. */
+export const CERTIFICATE_DAYS_MIN = 60;
+/**
+ * Maximum full days without a repair. Beyond it, two consecutive rounds have failed, and tombstones expire in three
+ * days.
+ */
+export const REPAIR_DAYS_MAX = 6;
+
 /** The CDK app renders settings from this same schema, so a template cannot omit one or add an unknown one. */
 export const RING_NODE_SETTINGS = z
   .strictObject({

@@ -3,9 +3,8 @@
  * crash.
  */
 
-import { randomUUID } from 'node:crypto';
 import { StoreUnavailable } from '../errors.ts';
-import { type Statement, tryLwt, watchHeartbeats } from './lock-heartbeat.ts';
+import { createLeaseContender, type Lease, leaseOf, type Statement, tryLwt } from './lease.ts';
 import { digestOf, MIGRATIONS, titleOf } from './migrations/list.ts';
 import type { Migration } from './migrations/table.ts';
 import { type AgreementOptions, awaitAgreement } from './schema-agreement.ts';
@@ -118,11 +117,8 @@ interface MigrationLock {
   at: number;
 }
 
-interface MigrationState {
+interface MigrationState extends Lease {
   readonly state: string;
-  readonly owner: string;
-  readonly runner: string;
-  readonly at: number;
 }
 
 /** Waits for the lock on a migration. @returns undefined if another process has completed the migration. */
@@ -131,9 +127,8 @@ async function acquireLock(
   migration: Migration,
   { runner, now, sleep, onProgress, silentMsMax = HEARTBEAT_TIMEOUT_MS }: MigrateOptions,
 ): Promise<MigrationLock | undefined> {
-  const owner = randomUUID();
   const step = titleOf(migration);
-  const watch = watchHeartbeats(now);
+  const { owner, nextStep } = createLeaseContender(runner, now, silentMsMax);
   let unknownOutcomes = 0;
   const attempt = async (statement: Statement) => {
     if (await tryLwt(session, statement)) return;
@@ -145,16 +140,15 @@ async function acquireLock(
   for (;;) {
     const state = await migrationStateOf(session, migration);
     if (state?.state === 'done') return undefined;
-    if (state?.owner === owner) return { owner, at: state.at };
-    const at = Math.max(now(), (state?.at ?? 0) + 1);
-    const { isNew, silentMs } = watch(state);
-    if (state === undefined) {
-      await attempt(insertion(migration, { owner, runner, at }));
-    } else if (silentMs >= silentMsMax) {
-      onProgress({ step, state: 'taken-over', runner: state.runner });
-      await attempt(takeOver(migration, { owner, runner, at }, state));
+    const next = nextStep(state);
+    if (next.action === 'hold') return { owner, at: next.row.at };
+    if (next.action === 'insert') {
+      await attempt(insertion(migration, next.own));
+    } else if (next.action === 'take-over') {
+      onProgress({ step, state: 'taken-over', runner: next.row.runner });
+      await attempt(takeOver(migration, next.own, next.row));
     } else {
-      if (isNew) onProgress({ step, state: 'waiting', runner: state.runner });
+      if (next.isNewOwner) onProgress({ step, state: 'waiting', runner: next.row.runner });
       await sleep(POLL_MS);
     }
   }
@@ -224,10 +218,7 @@ async function releaseLock(session: SchemaSession, { number }: Migration, { owne
   );
 }
 
-function insertion(
-  migration: Migration,
-  { owner, runner, at }: { owner: string; runner: string; at: number },
-): Statement {
+function insertion(migration: Migration, { owner, runner, at }: Lease): Statement {
   const { number, name, compatibleWith } = migration;
   return {
     cql: 'INSERT INTO picl_claims.schema_migrations (number, name, digest, compatible_with, state, owner, runner, at) VALUES (?, ?, ?, ?, ?, ?, ?, ?) IF NOT EXISTS',
@@ -235,11 +226,7 @@ function insertion(
   };
 }
 
-function takeOver(
-  { number }: Migration,
-  { owner, runner, at }: { owner: string; runner: string; at: number },
-  seen: MigrationState,
-): Statement {
+function takeOver({ number }: Migration, { owner, runner, at }: Lease, seen: MigrationState): Statement {
   return {
     cql: 'UPDATE picl_claims.schema_migrations SET owner = ?, runner = ?, at = ? WHERE number = ? IF owner = ? AND at = ?',
     parameters: [owner, runner, at, number, seen.owner, seen.at],
@@ -251,11 +238,5 @@ async function migrationStateOf(session: SchemaSession, { number }: Migration): 
     'SELECT state, owner, runner, at FROM picl_claims.schema_migrations WHERE number = ?',
     [number],
   );
-  if (row === undefined) return undefined;
-  return {
-    state: String(row['state']),
-    owner: String(row['owner']),
-    runner: String(row['runner']),
-    at: Number(row['at']),
-  };
+  return row && { ...leaseOf(row), state: String(row['state']) };
 }

@@ -3,10 +3,9 @@
  * a heartbeat.
  */
 
-import { randomUUID } from 'node:crypto';
 import type { CqlSession } from '../../../app/cassandra/admin/cql-session.ts';
 import type { Clock } from '../../../app/cassandra/admin/gate.ts';
-import { tryLwt, watchHeartbeats } from '../../../app/storage/cassandra/lock-heartbeat.ts';
+import { createLeaseContender, type Lease, leaseOf, tryLwt } from '../../../app/storage/cassandra/lease.ts';
 import { awaitAgreement, SchemaDisagreement } from '../../../app/storage/cassandra/schema-agreement.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { ResumeState } from './resume-state.ts';
@@ -62,12 +61,8 @@ const TABLE = `CREATE TABLE IF NOT EXISTS picl_claims.operator_turns (
   AND comment = 'who works on the ring nodes now; conditional writes at SERIAL only'`;
 const NAME = 'ring';
 
-interface LockRow {
-  readonly owner: string;
-  readonly runner: string;
+interface LockRow extends Lease {
   readonly work: string;
-  /** Time of the last heartbeat, or 0 once the lock is released. */
-  readonly at: number;
 }
 
 /**
@@ -116,21 +111,17 @@ async function waitForLock(options: LockOptions): Promise<Acquired> {
 
 /** Returns a function that makes one attempt. It resolves to undefined if another process holds the lock. */
 function createAttempt({ clock, runner, onWaiting }: LockOptions, silentMsMax: number) {
-  const owner = randomUUID();
-  const watch = watchHeartbeats(clock.now);
+  const { owner, nextStep } = createLeaseContender(runner, clock.now, silentMsMax);
   let previousState: string | undefined;
   return async (session: CqlSession): Promise<Acquired | undefined> => {
-    const seen = await readLock(session);
-    // An earlier LWT with an unknown outcome has succeeded.
-    if (seen?.owner === owner) return { row: seen, previousState };
-    const { isNew, silentMs } = watch(seen);
-    const own = { owner, runner, at: Math.max(clock.now(), (seen?.at ?? 0) + 1) };
-    if (seen === undefined) await tryLwt(session, insertion({ ...own, work: '' }));
-    else if (silentMs >= silentMsMax) {
-      previousState = seen.work || undefined;
-      await tryLwt(session, takeOver({ ...own, work: seen.work }, seen));
+    const next = nextStep(await readLock(session));
+    if (next.action === 'hold') return { row: next.row, previousState };
+    if (next.action === 'insert') await tryLwt(session, insertion({ ...next.own, work: '' }));
+    else if (next.action === 'take-over') {
+      previousState = next.row.work || undefined;
+      await tryLwt(session, takeOver({ ...next.own, work: next.row.work }, next.row));
     } else {
-      if (isNew) onWaiting([`${seen.runner} holds the lock`, seen.work].filter((text) => text !== '').join(': '));
+      if (next.isNewOwner) onWaiting([`${next.row.runner} holds the lock`, next.row.work].filter(Boolean).join(': '));
       return undefined;
     }
     const row = await readLock(session);
@@ -212,13 +203,7 @@ async function readLock(session: CqlSession): Promise<LockRow | undefined> {
   const [row] = await session.decide('SELECT owner, runner, work, at FROM picl_claims.operator_turns WHERE name = ?', [
     NAME,
   ]);
-  if (row === undefined) return undefined;
-  return {
-    owner: String(row['owner']),
-    runner: String(row['runner']),
-    work: String(row['work']),
-    at: Number(row['at']),
-  };
+  return row && { ...leaseOf(row), work: String(row['work']) };
 }
 
 function insertion({ owner, runner, work, at }: LockRow) {

@@ -1,5 +1,7 @@
 /** Escaped HTML, and the report's tables, which show one run or two side by side. */
 
+import { formatNumber } from '../verdict/evidence.ts';
+
 export type Html = { readonly markup: string };
 /** Strings are escaped, numbers are formatted, and null is left out. */
 export type Content = Html | string | number | null | readonly Content[];
@@ -7,8 +9,6 @@ export type Content = Html | string | number | null | readonly Content[];
 export type Columns<Row> = Readonly<Record<string, (row: Row) => Content>>;
 type Pair<Row> = [key: string, rows: (Row | null)[]];
 
-const SMALL = new Intl.NumberFormat('en-US', { maximumSignificantDigits: 3 });
-const LARGE = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });
 const CHANGE = new Intl.NumberFormat('en-US', { style: 'percent', signDisplay: 'always' });
 
 export function html(parts: TemplateStringsArray, ...values: readonly Content[]): Html {
@@ -17,7 +17,7 @@ export function html(parts: TemplateStringsArray, ...values: readonly Content[])
 
 function markupOf(value: Content): string {
   if (value === null) return '';
-  if (typeof value === 'number') return (Math.abs(value) < 100 ? SMALL : LARGE).format(value);
+  if (typeof value === 'number') return formatNumber(value);
   if (typeof value === 'string') return value.replace(/[&<>"']/g, (character) => `&#${character.charCodeAt(0)};`);
   return 'markup' in value ? value.markup : value.map(markupOf).join('');
 }

@@ -35,12 +35,8 @@ export async function countersBelow(pid: number): Promise<readonly CpuCounter[]>
   const children = (await read(`${pid}/task/${pid}/children`)).split(' ').filter(Boolean);
   const counters = children.map(async (id) => {
     const [command, stat] = await Promise.all([read(`${id}/cmdline`), read(`${id}/stat`)]);
-    const [utime, stime] = stat
-      .slice(stat.lastIndexOf(')') + 2)
-      .split(' ')
-      .slice(11);
     const role = /([\w-]+)\.js\0/.exec(command)?.[1]?.replace('stretcher', 'webhead');
-    const cpuMs = TICK_MS * (Number(utime) + Number(stime));
+    const cpuMs = cpuMsOf(stat);
     return [
       ...(role === undefined || Number.isNaN(cpuMs) ? [] : [{ id, role, cpuMs }]),
       ...(await countersBelow(Number(id))),
@@ -70,4 +66,11 @@ export function cpuFromCloudWatch(readGroups: () => Promise<readonly Group[]>): 
     }
     return busy;
   };
+}
+
+/** Returns the total CPU time in the text of `/proc/PID/stat`, or NaN if the text is empty. */
+export function cpuMsOf(stat: string): number {
+  // utime and stime, counted after the process name, which can contain spaces.
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  return TICK_MS * (Number(fields[11]) + Number(fields[12]));
 }

@@ -7,6 +7,9 @@ import type { InjectedFault } from '../faults.ts';
 import type { Measurements, Period } from '../measurements.ts';
 import type { LoadTestResult, Verdict } from '../result.ts';
 
+const SMALL = new Intl.NumberFormat('en-US', { maximumSignificantDigits: 3 });
+const LARGE = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });
+
 /** With `at` in seconds since the start of the run. */
 export type LagSample = Omit<ProbeSample, 'type' | 'arrived'> & { readonly arrived?: boolean };
 
@@ -61,6 +64,5 @@ export function slicesOf(periods: readonly Period[]): readonly number[] {
 
 /** Three significant digits, but every digit of a whole number. */
 export function formatNumber(value: number): string {
-  const digits = value >= 1000 ? { maximumFractionDigits: 0 } : { maximumSignificantDigits: 3 };
-  return value.toLocaleString('en-US', digits);
+  return (Math.abs(value) < 100 ? SMALL : LARGE).format(value);
 }

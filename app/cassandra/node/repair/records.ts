@@ -9,11 +9,6 @@ import { DAY_MS } from '../../../platform/durations.ts';
 import { readFileIfExists, writeConfiguration } from '../configuration/files.ts';
 
 const FILE = 'repairs.json';
-/**
- * Maximum full days without a repair. Beyond it, two consecutive rounds have failed, and tombstones expire in three
- * days.
- */
-export const REPAIR_DAYS_MAX = 6;
 
 const time = z.iso.datetime();
 const schema = z.object({

@@ -5,6 +5,7 @@
 
 import type { Socket } from 'node:net';
 import * as z from 'zod';
+import { tryParseJson } from '../../../platform/json-depth.ts';
 
 /** The longest line is a request: three values of 64 characters and their names. */
 const LINE_CHARACTERS_MAX = 1024;
@@ -46,18 +47,10 @@ export function readMessages<Schema extends z.ZodType>(
     const lines = (rest + text).split('\n');
     rest = lines.pop() ?? '';
     for (const line of lines) {
-      const parsed = schema.safeParse(parseJson(line));
+      const parsed = schema.safeParse(tryParseJson(line));
       if (parsed.success) onMessage(parsed.data);
       else socket.destroy();
     }
     if (rest.length > LINE_CHARACTERS_MAX) socket.destroy();
   });
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -1,6 +1,6 @@
 /** Finds the node problems that need an operator, each with the command or runbook entry that fixes it. */
 
-import { REPAIR_DAYS_MAX } from '../../../../app/cassandra/node/repair/records.ts';
+import { CERTIFICATE_DAYS_MIN, REPAIR_DAYS_MAX, VOLUME_PERCENT_MAX } from '../../../../app/cassandra/node/config.ts';
 import { HOUR_MS } from '../../../../app/platform/durations.ts';
 import { missedWritesOf } from '../repair/missed-writes.ts';
 import type { NodeReport } from '../survey.ts';
@@ -11,10 +11,6 @@ export interface NodeProblem {
   readonly remedy: string;
 }
 
-/** Grow a volume above this usage: compaction needs free space, and resizing takes a day. */
-const GROW_AT_PERCENT = 70;
-/** Renewal takes only minutes, but the warning period must allow for holidays. */
-const CERTIFICATE_DAYS_MIN = 60;
 /** Backups are daily, and one may take some hours. */
 export const BACKUP_HOURS_MAX = 36;
 
@@ -60,7 +56,7 @@ function* localProblems(
       `needs a restart for ${waits} ${waits === 1 ? 'setting' : 'settings'}`,
       `npx picl-idp ring roll ${named}`,
     );
-  if ((volumeUsedPercent ?? 0) > GROW_AT_PERCENT) {
+  if ((volumeUsedPercent ?? 0) > VOLUME_PERCENT_MAX) {
     yield need(`has used ${volumeUsedPercent} % of its volume`, runbookEntry('Cassandra disk usage is high'));
   }
   if ((certificateDays ?? CERTIFICATE_DAYS_MIN) < CERTIFICATE_DAYS_MIN) {

@@ -1,0 +1,62 @@
+/**
+ * Helpers for locks that are stored in a Cassandra row. The owner updates the row as a heartbeat, and the lock is taken
+ * over if the heartbeats stop.
+ */
+
+import { randomUUID } from 'node:crypto';
+import { StoreUnavailable } from '../errors.ts';
+import type { SchemaSession } from './schema-version.ts';
+
+export interface Lease {
+  readonly owner: string;
+  /** Identifies the owner to waiting processes. */
+  readonly runner: string;
+  /** Time of the last heartbeat, or 0 once the lock is released. */
+  readonly at: number;
+}
+
+type LeaseStep<Row> =
+  | { readonly action: 'hold'; readonly row: Row }
+  | { readonly action: 'insert'; readonly own: Lease }
+  | { readonly action: 'take-over'; readonly own: Lease; readonly row: Row }
+  | { readonly action: 'wait'; readonly row: Row; readonly isNewOwner: boolean };
+
+/**
+ * Creates an owner id, and a function that chooses its next step from the row just read. To avoid clock skew, the age
+ * of a heartbeat is measured from when this process first saw it.
+ */
+export function createLeaseContender(runner: string, now: () => number, silentMsMax: number) {
+  const owner = randomUUID();
+  let seen: (Lease & { readonly since: number }) | undefined;
+  const nextStep = <Row extends Lease>(row: Row | undefined): LeaseStep<Row> => {
+    // This also detects that an earlier LWT with an unknown outcome has succeeded.
+    if (row?.owner === owner) return { action: 'hold', row };
+    const own = { owner, runner, at: Math.max(now(), (row?.at ?? 0) + 1) };
+    if (row === undefined) return { action: 'insert', own };
+    if (row.at === 0) return { action: 'take-over', own, row };
+    const isNewOwner = seen?.owner !== row.owner;
+    if (seen === undefined || isNewOwner || seen.at !== row.at) seen = { ...row, since: now() };
+    return now() - seen.since >= silentMsMax ? { action: 'take-over', own, row } : { action: 'wait', row, isNewOwner };
+  };
+  return { owner, nextStep };
+}
+
+export function leaseOf(row: Readonly<Record<string, unknown>>): Lease {
+  return { owner: String(row['owner']), runner: String(row['runner']), at: Number(row['at']) };
+}
+
+export interface Statement {
+  readonly cql: string;
+  readonly parameters: readonly unknown[];
+}
+
+/** Runs an LWT. @returns false if its outcome is unknown. The caller must read the row afterwards in either case. */
+export async function tryLwt(session: Pick<SchemaSession, 'decide'>, { cql, parameters }: Statement): Promise<boolean> {
+  try {
+    await session.decide(cql, parameters);
+    return true;
+  } catch (error) {
+    if (error instanceof StoreUnavailable && error.outcomeUnknown) return false;
+    throw error;
+  }
+}
