@@ -4,13 +4,13 @@ import type { ChildProcess } from 'node:child_process';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
-import { setTimeout as wait } from 'node:timers/promises';
 import { findPorts } from '../../app/box/ports.ts';
 import { forkRole } from '../../app/box/role-process.ts';
 import type { Role } from '../../app/box/roles.ts';
 import { openSqlite } from '../../app/storage/sql/dialect/sqlite.ts';
 import { migrateToLatest } from '../../app/storage/sql/migrate.ts';
 import { buildRelease } from '../../cli/release/build.ts';
+import { becomesReady, stopProcess } from '../../tools/service-process.ts';
 import { memoryTmpdir } from '../support/memory-tmpdir.ts';
 import { fileOf, schemaOf, unpack } from './released.ts';
 import { currentRoles, rolesOf, type Site } from './settings.ts';
@@ -69,14 +69,16 @@ export async function startServices({ release, front }: { release: string; front
     const output = (stream: NodeJS.ReadableStream) => void stream.on('data', (text) => logs.push(String(text)));
     const child = forkRole({ ...role, program: join(programs[side], `${name}.js`), output });
     children.push(child);
-    await waitUntilReady(role, child).catch((cause) => {
-      throw new Error(`${name} (${side}) failed to start:\n${logs.join('')}`, { cause });
-    });
+    let response: Response | undefined;
+    const isHealthy = async () => {
+      response = await fetch(role.heartbeatUrl, { headers: { connection: 'close' } }).catch(() => undefined);
+      return response?.status === 200;
+    };
+    if (await becomesReady(child, isHealthy, READY_TIMEOUT_MS)) return;
+    throw new Error(`${name} (${side}) failed to start (${response?.status ?? 'no response'}):\n${logs.join('')}`);
   };
   const stop = async () => {
-    const ends = children.map((child) => child.exitCode ?? new Promise((resolve) => child.once('exit', resolve)));
-    for (const child of children) child.kill('SIGTERM');
-    await Promise.all(ends);
+    await Promise.all(children.map((child) => stopProcess(child, 'SIGTERM')));
     await rm(parent, { recursive: true });
   };
   try {
@@ -112,14 +114,4 @@ async function makeStore(file: string, known: readonly string[] | undefined): Pr
   const forget = sqlite.prepare('DELETE FROM kysely_migration WHERE name = ?');
   for (const step of steps) if (known?.includes(step) === false) forget.run(step);
   sqlite.close();
-}
-
-async function waitUntilReady({ heartbeatUrl }: Role, child: ChildProcess): Promise<void> {
-  const deadline = Date.now() + READY_TIMEOUT_MS;
-  for (;;) {
-    const response = await fetch(heartbeatUrl, { headers: { connection: 'close' } }).catch(() => undefined);
-    if (response?.status === 200) return;
-    if (child.exitCode !== null || Date.now() > deadline) throw new Error(`${response?.status ?? 'no response'}`);
-    await wait(50);
-  }
 }

@@ -1,10 +1,11 @@
 /** Starts the real box (`npm start`) for a test, on free ports and in a temporary directory. */
 
-import { type ChildProcess, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ServerCertificate } from '../../app/cli/firefox/certificate.ts';
+import { becomesReady, stopProcess } from '../../tools/service-process.ts';
 import { memoryTmpdir } from './memory-tmpdir.ts';
 import { descendantProcesses } from './processes.ts';
 
@@ -78,7 +79,11 @@ export async function startBox(options: TestBoxOptions = {}): Promise<TestBox> {
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
     output.all += text;
   });
-  const [, accountsUrl = '', mailUrl = ''] = await waitForReadyLine(child, { output, readyMsMax });
+  if (!(await becomesReady(child, () => READY.test(output.out), readyMsMax))) {
+    child.kill('SIGKILL');
+    throw new Error(`the box did not become ready:\n${output.all}`);
+  }
+  const [, accountsUrl = '', mailUrl = ''] = READY.exec(output.out) ?? [];
   const urlAfter = (name: string) => new RegExp(`^${name} (\\S+)$`, 'm').exec(output.out)?.[1] ?? '';
   const tokensUrl = urlAfter('tokens');
   const hasCertificate = /^trust /m.test(output.out);
@@ -99,44 +104,17 @@ export async function startBox(options: TestBoxOptions = {}): Promise<TestBox> {
     logs: () => output.all,
     processes: () => descendantProcesses(child.pid ?? 0),
     stop: async ({ keepData = false, signal = 'SIGTERM' } = {}) => {
-      const code = await terminate(child, { signal, stopMsMax });
+      const code = await stopProcess(child, signal, stopMsMax);
       if (!keepData) await rm(folder, { recursive: true, force: true });
       return code;
     },
     kill: async () => {
-      await terminate(child, { signal: 'SIGKILL', stopMsMax });
+      await stopProcess(child, 'SIGKILL', stopMsMax);
     },
   };
 }
 
 const READY = /^ready (\S+)(?: (\S+))? in \d+ ms$/m;
-
-async function waitForReadyLine(
-  child: ChildProcess,
-  { output, readyMsMax }: { output: { out: string; all: string }; readyMsMax: number },
-): Promise<RegExpExecArray> {
-  const deadline = Date.now() + readyMsMax;
-  for (;;) {
-    const ready = READY.exec(output.out);
-    if (ready !== null) return ready;
-    if (child.exitCode !== null || Date.now() > deadline) {
-      child.kill('SIGKILL');
-      throw new Error(`the box did not become ready:\n${output.all}`);
-    }
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
-
-async function terminate(
-  child: ChildProcess,
-  { signal, stopMsMax }: { signal: NodeJS.Signals; stopMsMax: number },
-): Promise<number | null> {
-  if (child.exitCode !== null || child.signalCode !== null) return child.exitCode;
-  const exit = new Promise<number | null>((resolve) => child.once('exit', resolve));
-  child.kill(signal);
-  const timer = setTimeout(() => child.kill('SIGKILL'), stopMsMax);
-  return exit.finally(() => clearTimeout(timer));
-}
 
 /** Runs `npm start` with arguments or variables that should make it exit, and returns its output. */
 export async function runStart(

@@ -1,9 +1,8 @@
 /** Runs a log router as a child process and reads the progress of its queue. */
 
-import { fork } from 'node:child_process';
-import { once } from 'node:events';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { forkService, reportedPort, stopProcess } from '../../tools/service-process.ts';
 
 interface LogRouterOptions {
   /** The secret reference for the router's certificate. */
@@ -36,25 +35,13 @@ export function logRouterSettings({ certificate, queueFolder, queueBytesMax = 1e
 }
 
 export async function startLogRouter(options: LogRouterOptions): Promise<LogRouterProcess> {
-  const child = fork('app/services/log-router/main.ts', [], {
-    execArgv: ['--disable-warning=ExperimentalWarning'],
-    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-    env: {
-      PATH: process.env['PATH'],
-      NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
-      ...logRouterSettings(options),
-    },
+  const child = forkService('app/services/log-router/main.ts', {
+    NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
+    ...logRouterSettings(options),
   });
-  const ended = once(child, 'exit');
-  const failed = ended.then(([code]) => Promise.reject(new Error(`the log router exited with code ${code}`)));
-  failed.catch(() => undefined);
-  const [{ listening }] = await Promise.race([once(child, 'message'), failed]);
   return {
-    port: listening.relp,
-    end: (signal) => {
-      child.kill(signal);
-      return ended;
-    },
+    port: await reportedPort(child, 'relp'),
+    end: async (signal) => [await stopProcess(child, signal), child.signalCode],
   };
 }
 

@@ -1,9 +1,10 @@
 /** Starts services that are configured with an unreachable Cassandra cluster. */
 
-import { type ChildProcess, fork } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { buildPages } from '../../cli/release/pages.ts';
+import { forkService } from '../../tools/service-process.ts';
 
 /** No Cassandra node uses these addresses. */
 export const UNREACHABLE_NODES = ['127.0.39.1', '127.0.39.2', '127.0.39.3'];
@@ -35,11 +36,8 @@ export function startWithoutCassandra(
   variables: Readonly<Record<string, string>> = {},
 ): StartedService {
   const settings = role === 'dbwriter' ? dbwriterSettings(folder) : webheadSettings(folder);
-  const child = fork(`app/services/${role}/main.ts`, [], {
-    env: { PATH: process.env['PATH'], ...settings, ...variables },
-    execArgv: ['--disable-warning=ExperimentalWarning'],
-    stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
-  });
+  const env = { ...settings, ...variables };
+  const child = forkService(`app/services/${role}/main.ts`, env, { stdout: 'pipe', stderr: 'pipe' });
   const url = new Promise<string>((resolve) => {
     child.once('message', (message: { listening: { http: number } }) =>
       resolve(`http://127.0.0.1:${message.listening.http}`),

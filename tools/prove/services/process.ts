@@ -1,15 +1,13 @@
 /** Runs a service from source as a child process that can be killed and restarted. */
 
-import { type ChildProcess, fork } from 'node:child_process';
-import { once } from 'node:events';
+import type { ChildProcess } from 'node:child_process';
 import { get } from 'node:http';
 import { join } from 'node:path';
-import { setTimeout as wait } from 'node:timers/promises';
+import { becomesReady, forkService, isRunning, stopProcess } from '../../service-process.ts';
 
 const ROOT = process.cwd();
 /** Connecting to the store is slow on a loaded host. */
 const READY_TIMEOUT_MS = 180_000;
-const POLL_MS = 50;
 const STOP_TIMEOUT_MS = 32_000;
 
 export interface ServiceProcess {
@@ -32,32 +30,16 @@ interface ServiceProcessOptions {
 
 export function serviceProcess({ program, settings, probeUrl, log }: ServiceProcessOptions): ServiceProcess {
   let child: ChildProcess | undefined;
-  const isRunning = () => child !== undefined && child.exitCode === null && child.signalCode === null;
   const terminate = async (signal: NodeJS.Signals) => {
-    const running = child;
-    if (running === undefined || !isRunning()) return;
-    const ended = once(running, 'exit');
-    running.kill(signal);
-    const timer = setTimeout(() => running.kill('SIGKILL'), STOP_TIMEOUT_MS);
-    await ended.finally(() => clearTimeout(timer));
+    if (child !== undefined) await stopProcess(child, signal, STOP_TIMEOUT_MS);
   };
   return {
     start: async () => {
-      if (isRunning()) return;
-      child = fork(join(ROOT, program), {
-        env: {
-          PATH: process.env['PATH'],
-          HOME: process.env['HOME'],
-          ...Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, String(value)])),
-        },
-        execArgv: ['--disable-warning=ExperimentalWarning'],
-        stdio: ['ignore', log, log, 'ipc'],
-      });
-      const deadline = Date.now() + READY_TIMEOUT_MS;
-      while ((await statusOf(probeUrl)) !== 200) {
-        if (!isRunning() || Date.now() > deadline) throw new Error(`${program} did not become ready`);
-        await wait(POLL_MS);
-      }
+      if (child !== undefined && isRunning(child)) return;
+      const env = Object.fromEntries(Object.entries(settings).map(([name, value]) => [name, String(value)]));
+      child = forkService(join(ROOT, program), { HOME: process.env['HOME'], ...env }, { stdout: log, stderr: log });
+      const isHealthy = async () => (await statusOf(probeUrl)) === 200;
+      if (!(await becomesReady(child, isHealthy, READY_TIMEOUT_MS))) throw new Error(`${program} did not become ready`);
     },
     kill: () => terminate('SIGKILL'),
     stop: () => terminate('SIGTERM'),

@@ -1,10 +1,11 @@
 /** Runs the storage service as a subprocess, so that tests can kill it or simulate a full disk. */
 
-import { type ChildProcess, execFileSync, fork } from 'node:child_process';
+import { type ChildProcess, execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { SigningSecret } from '../../../../../app/domain/assignments/signing-secret.ts';
+import { forkService, reportedPort, stopProcess } from '../../../../../tools/service-process.ts';
 import { authorizationOf, NODE, SECRET, type SendRequest, type StorageResponse, tokenOf } from './storage-service.ts';
 
 const PROGRAM = 'app/services/syncstorage/main.ts';
@@ -43,43 +44,24 @@ export async function startStorageProcess(): Promise<StorageProcess> {
   let child: ChildProcess;
   let url = '';
   const start = async () => {
-    child = fork(PROGRAM, [], {
-      env: { PATH: process.env['PATH'], ...settings },
-      // Discard the log, because errors are expected.
-      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-      execArgv: ['--disable-warning=ExperimentalWarning'],
-    });
-    const exit = ended(child).then((code) => Promise.reject(new Error(`the service exited with ${code}`)));
-    const listening = new Promise<number>((resolve) =>
-      child.once('message', (message: { listening: { http: number } }) => resolve(message.listening.http)),
-    );
-    url = `http://127.0.0.1:${await Promise.race([listening, exit])}`;
-    exit.catch(() => undefined);
-  };
-  const end = async (signal: NodeJS.Signals) => {
-    const code = child.exitCode ?? (child.signalCode === null ? ended(child) : null);
-    child.kill(signal);
-    return code;
+    child = forkService(PROGRAM, settings);
+    url = `http://127.0.0.1:${await reportedPort(child, 'http')}`;
   };
   await start();
   return {
     file,
     user: (uid) => (method, path, options) => send(url, { uid, method, path, ...options }),
-    kill: async () => void (await end('SIGKILL')),
+    kill: async () => void (await stopProcess(child, 'SIGKILL')),
     start,
     limitFiles: (bytes) =>
       // Set only the soft limit, because raising the hard limit again would require root.
       void execFileSync('prlimit', ['--pid', String(child.pid), `--fsize=${bytes ?? 'unlimited'}:unlimited`]),
     stop: async () => {
-      const code = await end('SIGTERM');
+      const code = await stopProcess(child, 'SIGTERM');
       rmSync(folder, { recursive: true });
       return code;
     },
   };
-}
-
-function ended(child: ChildProcess): Promise<number | null> {
-  return new Promise((resolve) => child.once('exit', resolve));
 }
 
 async function send(
