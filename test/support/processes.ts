@@ -1,4 +1,4 @@
-/** Lists local processes through /proc. */
+/** Lists local processes through /proc, and signals them. */
 
 import { readFile } from 'node:fs/promises';
 
@@ -13,4 +13,10 @@ export async function descendantProcesses(pid: number): Promise<readonly { pid: 
     }),
   );
   return found.flat();
+}
+
+/** Signals one process. @throws RangeError without a PID, because PID 0 would signal the test runner's process group. */
+export function signalProcess(pid: number | undefined, signal: NodeJS.Signals | 0): void {
+  if (pid === undefined || pid <= 0) throw new RangeError(`expected the PID of a process, got ${pid}`);
+  process.kill(pid, signal);
 }

@@ -13,7 +13,7 @@ import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { runStart, startBox, type TestBox } from '../../support/box.ts';
-import { descendantProcesses } from '../../support/processes.ts';
+import { descendantProcesses, signalProcess } from '../../support/processes.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { eventually } from '../../support/until.ts';
 
@@ -92,7 +92,7 @@ describe('a box on its first start', () => {
     async (role) => {
       const client = clientOf(box);
       const killed = (await box.processes()).find(({ command }) => command.includes(`/${role}.js`))?.pid ?? 0;
-      process.kill(killed, 'SIGKILL');
+      signalProcess(killed, 'SIGKILL');
       await eventually(async () => {
         const pids = (await box.processes()).filter(({ command }) => command.includes(`/${role}.js`));
         expect(pids.map(({ pid }) => pid)).not.toContain(killed);
@@ -184,7 +184,7 @@ describe('a box on a terminal with --listen', () => {
       const processes = await descendantProcesses(terminal.pid ?? 0);
       expect(processes.length).toBeGreaterThanOrEqual(8);
       const box = processes.find(({ command }) => /node.*\/box\.js/.test(command));
-      process.kill(box?.pid ?? 0, 'SIGTERM');
+      signalProcess(box?.pid, 'SIGTERM');
       expect(await ended).toBe(0);
       expect(processes.filter(({ pid }) => isAlive(pid))).toEqual([]);
     },

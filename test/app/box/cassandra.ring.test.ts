@@ -10,6 +10,7 @@ import { lastMailOf } from '../../../tools/prove/services/mailbox.ts';
 import { runStart, startBox, type TestBox } from '../../support/box.ts';
 import { describeRingNode } from '../../support/cassandra/describe-ring.ts';
 import { leakedSecrets } from '../../support/leaked-secrets.ts';
+import { signalProcess } from '../../support/processes.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { eventually } from '../../support/until.ts';
 
@@ -111,7 +112,7 @@ describeRingNode('a box with --store cassandra', () => {
     'restarts a killed Cassandra and resumes serving',
     async () => {
       const [killed = 0] = await cassandraOf(box);
-      process.kill(killed, 'SIGKILL');
+      signalProcess(killed, 'SIGKILL');
       await eventually(async () => {
         expect(await cassandraOf(box)).not.toContain(killed);
         expect(await clientOf(box).emailStatus(sessionToken)).toMatchObject({ email });

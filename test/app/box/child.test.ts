@@ -6,6 +6,7 @@ import { pino } from 'pino';
 import { startPeriodicJob } from '../../../app/box/periodic-job.ts';
 import { startChild } from '../../../app/platform/child.ts';
 import { withFakeTimers } from '../../support/fake-timers.ts';
+import { signalProcess } from '../../support/processes.ts';
 import { until } from '../../support/until.ts';
 
 const SPAWN_TIMEOUT_MS = 60_000;
@@ -66,5 +67,5 @@ test('a periodic job runs repeatedly, is killed on timeout, and stops with the b
   });
   expect(children).toHaveLength(3);
   expect(logged).toEqual(['SIGTERM']);
-  expect(() => process.kill(children[2]?.pid ?? 0, 0)).toThrow('ESRCH');
+  expect(() => signalProcess(children[2]?.pid, 0)).toThrow('ESRCH');
 });

@@ -7,6 +7,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from '@jest/globals';
 import { Agent, request } from 'undici';
+import { signalProcess } from '../../support/processes.ts';
 import { tempDir } from '../../support/temp-dir.ts';
 import { until } from '../../support/until.ts';
 import { type Program, runProgram } from './children/run-program.ts';
@@ -76,7 +77,7 @@ test('sending SIGTERM to each worker in turn fails no requests on keep-alive con
   const responses = await underLoad(async () => {
     let listening = 2;
     for (const pid of first) {
-      process.kill(pid, 'SIGTERM');
+      signalProcess(pid, 'SIGTERM');
       listening += 1;
       await service.waitForLog('listening', listening);
     }
@@ -118,7 +119,7 @@ test.each([
 ])('a killed worker is replaced, with retries if the replacement %s', async (_what, why, line) => {
   const [victim = 0] = await respondingPids();
   await writeFile(broken, why);
-  process.kill(victim, 'SIGKILL');
+  signalProcess(victim, 'SIGKILL');
   await service.waitForLog(line, 2);
   expect((await respondingPids()).size).toBe(1);
   await rm(broken);

@@ -23,8 +23,8 @@ afterEach(async () => {
   for (const close of closing.splice(0)) await close();
 });
 
-/** Starts a service that accepts both secrets and echoes the caller's name. */
-async function startService({ clockOffsetMs = 0 } = {}) {
+/** Starts a service that accepts both secrets and echoes the caller's name. It records Authorization headers in `signatures`. */
+async function startService({ clockOffsetMs = 0, signatures = [] as string[] } = {}) {
   const port = await freePort();
   const url = `http://127.0.0.1:${port}`;
   const app = createHttpServer({ bodyBytesMax: 1000, drainMs: 0 });
@@ -33,7 +33,10 @@ async function startService({ clockOffsetMs = 0 } = {}) {
     callers: { webhead: { current: NEW, previous: OLD } },
     now: () => Date.now() + clockOffsetMs,
   });
-  app.post('/echo', async (request) => ({ caller: verify(request), body: request.body }));
+  app.post('/echo', async (request) => {
+    signatures.push(request.headers.authorization ?? '');
+    return { caller: verify(request), body: request.body };
+  });
   app.post('/busy', async (_request, reply) => reply.code(503).header('retry-after', 7).send({}));
   await app.listen({ host: '127.0.0.1', port });
   closing.push(() => app.close());
@@ -84,31 +87,17 @@ describe('a call', () => {
   });
 
   test('is rejected if its signature is replayed with another body', async () => {
-    const url = await startService();
-    let authorization = '';
-    const spy = createHttpServer({ bodyBytesMax: 1000, drainMs: 0 });
-    spy.post('/echo', async (request) => {
-      authorization = request.headers.authorization ?? '';
-      return {};
-    });
-    await spy.listen({ host: '127.0.0.1', port: 0 });
-    closing.push(() => spy.close());
-    // Capture a signature at the spy. It covers the host and port that the caller was configured with.
-    const signed = createServiceCaller({
-      url: `http://127.0.0.1:${listeningPort(spy)}`,
-      secrets: { current: NEW },
-      connectionsMax: 1,
-      callsMax: 1,
-      timeoutMs: 10_000,
-    });
-    closing.push(() => signed.close());
-    await signed.call('/echo', { amount: 1 });
+    const signatures: string[] = [];
+    const url = await startService({ signatures });
+    await callerOf(url).call('/echo', { amount: 1 });
+    const [authorization = ''] = signatures;
     const replay = await fetch(`${url}/echo`, {
       method: 'POST',
       headers: { authorization, 'content-type': 'application/json' },
       body: '{"amount":2}',
     });
     expect(replay.status).toBe(401);
+    expect(await replay.json()).toMatchObject({ message: 'wrong payload hash' });
   });
 
   test('is rejected with a clock skew of more than a minute', async () => {

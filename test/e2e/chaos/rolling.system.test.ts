@@ -9,6 +9,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { Agent, fetch as fetchWithAgent } from 'undici';
 import { createAccountsClient } from '../../../app/client/client.ts';
 import { startBox, type TestBox } from '../../support/box.ts';
+import { signalProcess } from '../../support/processes.ts';
 
 const TEST_TIMEOUT_MS = 240_000;
 const REPLACE_TIMEOUT_MS = 90_000;
@@ -29,7 +30,7 @@ test(
   async () => {
     const { primary, workers } = await webheads(box);
     await underLoad(box, async () => {
-      process.kill(primary, 'SIGHUP');
+      signalProcess(primary, 'SIGHUP');
       await replaced(box, { old: workers, count: workers.length });
     });
   },
@@ -42,7 +43,7 @@ test(
     const { workers } = await webheads(box);
     await underLoad(box, async () => {
       for (const worker of workers) {
-        process.kill(worker, 'SIGTERM');
+        signalProcess(worker, 'SIGTERM');
         await replaced(box, { old: [worker], count: workers.length });
       }
     });

@@ -33,7 +33,7 @@ export async function openWithShortTtls(
   );
   const client: CassandraClient = {
     ...own,
-    write: (cql, values) => own.write(cql, shortened(values, longestMs)),
+    write: (cql, values, options) => own.write(cql, shortened(values, longestMs), options),
     decide: (cql, values, scope) => own.decide(cql, shortened(values, longestMs), scope),
   };
   const store = createCassandraStore({

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
 import { createAccountsClient } from '../../../../app/client/client.ts';
 import { startBox, type TestBox } from '../../../support/box.ts';
 import { hasFirefox, type TestFirefox } from '../../../support/firefox.ts';
+import { signalProcess } from '../../../support/processes.ts';
 import { signUp, startSyncingFirefox, syncs } from '../../../support/syncing-firefox.ts';
 import { dataOf, type FirefoxData } from './support/firefox-data.ts';
 
@@ -65,7 +66,7 @@ const ADDON = 'notes@example.org';
       await onSecond.disableAddon(ADDON);
       const syncing = second.sync();
       const storage = (await box.processes()).find(({ command }) => command.includes('syncstorage.js'));
-      process.kill(storage?.pid ?? Number.NaN, 'SIGKILL');
+      signalProcess(storage?.pid, 'SIGKILL');
       await syncing;
       await syncs(second);
       await syncs(first);

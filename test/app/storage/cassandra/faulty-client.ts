@@ -26,7 +26,7 @@ export function faultyClient(
   return {
     ...client,
     read: (cql, parameters, options) => inject(cql, () => client.read(cql, parameters, options)),
-    write: (cql, parameters) => inject(cql, () => client.write(cql, parameters)),
+    write: (cql, parameters, options) => inject(cql, () => client.write(cql, parameters, options)),
     decide: (cql, parameters, scope) => inject(cql, () => client.decide(cql, parameters, scope)),
   };
 }

@@ -29,10 +29,10 @@ export function twinClient(first: CassandraClient, second: CassandraClient): Cas
         (client) => client.read(cql, ...asked),
         (rows) => ({ rows }),
       ),
-    write: (cql, parameters) =>
+    write: (cql, parameters, options) =>
       both(
         cql,
-        (client) => client.write(cql, parameters),
+        (client) => client.write(cql, parameters, options),
         () => ({ rows: [] }),
       ),
     decide: (cql, ...asked) =>

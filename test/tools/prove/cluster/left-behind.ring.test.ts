@@ -13,6 +13,7 @@ import { runFiles } from '../../../../tools/prove/cluster/run-files.ts';
 import { supervisorClient } from '../../../../tools/prove/cluster/supervisor-client.ts';
 import { startTestCluster } from '../../../../tools/prove/cluster/use-cluster.ts';
 import { describeRing } from '../../../support/cassandra/describe-ring.ts';
+import { signalProcess } from '../../../support/processes.ts';
 import { until } from '../../../support/until.ts';
 
 /** Generous, for a host that is running other tests. */
@@ -36,7 +37,7 @@ afterEach(() => {
 
 function kill(pid: number): void {
   try {
-    process.kill(pid, 'SIGKILL');
+    signalProcess(pid, 'SIGKILL');
   } catch {
     // The process has already exited.
   }

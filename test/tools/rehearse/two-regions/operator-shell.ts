@@ -20,5 +20,8 @@ export async function inOperatorShell(rehearsal: TestRehearsal, commands: string
 /** Returns the first `sh` code block after the given text in a docs page. */
 export function shellAfter(words: string, page = 'docs/runbook.md'): string {
   const text = readFileSync(page, 'utf8');
-  return /```sh\n(.*?)```/s.exec(text.slice(text.indexOf(words)))?.[1] ?? '';
+  const start = text.indexOf(words);
+  const block = start === -1 ? undefined : /```sh\n(.*?)```/s.exec(text.slice(start))?.[1];
+  if (block === undefined) throw new Error(`${page} has no shell block after "${words}"`);
+  return block;
 }

@@ -13,7 +13,7 @@ import {
   TooManyHashes,
 } from '../../../../../app/services/webhead/stretcher/client.ts';
 import { type StretcherProcess, startStretcher } from '../../../../../app/services/webhead/stretcher/process.ts';
-import { descendantProcesses } from '../../../../support/processes.ts';
+import { descendantProcesses, signalProcess } from '../../../../support/processes.ts';
 import { SILENT } from '../../../../support/store-fixture.ts';
 import { tempDir } from '../../../../support/temp-dir.ts';
 import { until } from '../../../../support/until.ts';
@@ -110,7 +110,7 @@ test(
     const [child] = (await descendantProcesses(process.pid)).filter(({ command }) =>
       command.includes('stretcher/main'),
     );
-    process.kill(child?.pid ?? 0, 'SIGKILL');
+    signalProcess(child?.pid, 'SIGKILL');
     expect((await serving()).verifyHash).toBe(VECTOR_VERIFY_HASH);
   },
   START_MS,
