@@ -10,7 +10,8 @@ import { join } from 'node:path';
 import { storageNodeOf } from '../../app/box/built-in-storage.ts';
 import { readBoxConfig } from '../../app/box/config.ts';
 import { ensureStorageNodeSecret, openDataFolder } from '../../app/box/data-folder.ts';
-import { type BoxPorts, planBox, type Role } from '../../app/box/roles.ts';
+import type { BoxPorts } from '../../app/box/ports.ts';
+import { planBox, type Role } from '../../app/box/roles.ts';
 import { fileOf } from './released.ts';
 
 /** The ports and folders of one set of services. */

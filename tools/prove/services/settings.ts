@@ -2,7 +2,8 @@
 
 import type { DataFolder } from '../../../app/box/data-folder.ts';
 import { readBox } from '../../../app/box/options.ts';
-import { type BoxPorts, planBox, type Role } from '../../../app/box/roles.ts';
+import type { BoxPorts } from '../../../app/box/ports.ts';
+import { planBox, type Role } from '../../../app/box/roles.ts';
 import { ACCOUNTS_HOST } from '../cluster/plan.ts';
 import type { TestCluster } from '../cluster/test-cluster.ts';
 

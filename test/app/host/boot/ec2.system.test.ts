@@ -9,7 +9,8 @@ import {
   type EC2Client,
 } from '@aws-sdk/client-ec2';
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals';
-import { associateAddress, attachVolume, type Tag } from '../../../../app/host/boot/ec2.ts';
+import type { Tag } from '../../../../app/host/boot/attachable.ts';
+import { associateAddress, attachVolume } from '../../../../app/host/boot/ec2.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../../tools/moto/moto.ts';
 import { until } from '../../../support/until.ts';
 import { allocateAddress, createVolume, ec2Of, recordingLog, runInstance, ZONE } from './rig.ts';

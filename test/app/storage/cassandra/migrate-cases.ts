@@ -11,7 +11,8 @@ import {
   type MigrationProgress,
   migrateCassandra,
 } from '../../../../app/storage/cassandra/migrate.ts';
-import { MIGRATIONS, type Migration, titleOf } from '../../../../app/storage/cassandra/migrations/list.ts';
+import { MIGRATIONS, titleOf } from '../../../../app/storage/cassandra/migrations/list.ts';
+import type { Migration } from '../../../../app/storage/cassandra/migrations/table.ts';
 import { checkSchema } from '../../../../app/storage/cassandra/schema-version.ts';
 import { ringFileTarget } from '../../../../cli/cassandra/cluster/ring-file.ts';
 import type { TestCluster } from '../../../../tools/prove/cluster/test-cluster.ts';

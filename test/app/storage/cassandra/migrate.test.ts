@@ -3,9 +3,13 @@
  */
 
 import { describe, expect, test } from '@jest/globals';
-import { migrateCassandra, type SchemaSession } from '../../../../app/storage/cassandra/migrate.ts';
+import { migrateCassandra } from '../../../../app/storage/cassandra/migrate.ts';
 import { digestOf, MIGRATIONS, titleOf } from '../../../../app/storage/cassandra/migrations/list.ts';
-import { checkSchema, type SchemaReader } from '../../../../app/storage/cassandra/schema-version.ts';
+import {
+  checkSchema,
+  type SchemaReader,
+  type SchemaSession,
+} from '../../../../app/storage/cassandra/schema-version.ts';
 
 /** Add a digest with each new migration, and never change it. */
 const DIGESTS: Readonly<Record<string, string>> = {

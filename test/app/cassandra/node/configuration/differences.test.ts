@@ -2,8 +2,9 @@
 
 import { beforeAll, expect, test } from '@jest/globals';
 import { type FileTexts, fileDifferences } from '../../../../../app/cassandra/node/configuration/differences.ts';
+import type { RenderedFile } from '../../../../../app/cassandra/node/configuration/files.ts';
 import type { NodeSecret } from '../../../../../app/cassandra/node/configuration/node-secret.ts';
-import { type RenderedFile, renderNode } from '../../../../../app/cassandra/node/configuration/render.ts';
+import { renderNode } from '../../../../../app/cassandra/node/configuration/render.ts';
 import { nodeSecret, SMALL_NODE } from './node.ts';
 
 const NOW = Date.parse('2026-10-01T00:00:00Z');

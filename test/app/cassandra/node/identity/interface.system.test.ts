@@ -10,7 +10,7 @@ import {
 } from '@aws-sdk/client-ec2';
 import { afterAll, beforeAll, expect, test } from '@jest/globals';
 import { attachInterface } from '../../../../../app/cassandra/node/identity/interface.ts';
-import type { Tag } from '../../../../../app/host/boot/ec2.ts';
+import type { Tag } from '../../../../../app/host/boot/attachable.ts';
 import { MOTO_START_TIMEOUT_MS, type Moto, startMoto } from '../../../../../tools/moto/moto.ts';
 import { until } from '../../../../support/until.ts';
 import { ec2Of, recordingLog, runInstance, ZONE } from '../../../host/boot/rig.ts';
