@@ -87,5 +87,6 @@ function stopOnSignals(service: RunningService, log: Log): void {
 
 /** Reports the listening ports to the parent process, if there is one. */
 export function logListening(ports: Readonly<Record<string, number>>): void {
-  process.send?.({ listening: ports });
+  // Deferred until `runService` has installed its signal handlers, because the parent may send SIGTERM immediately.
+  setImmediate(() => process.send?.({ listening: ports }));
 }
