@@ -13,7 +13,7 @@ import { startMoto } from './moto/moto.ts';
 import { reportJson, reportLines, trialPassed } from './trial/report.ts';
 import { tryDeploy } from './trial/try-deploy.ts';
 
-/** The stacks that bake images belong to no environment. */
+/** The pseudo-environment name that selects the stacks that build AMIs. Those stacks belong to no real environment. */
 const RELEASES = 'release';
 
 await new Command('npm run trial --')

@@ -1,4 +1,4 @@
-/** Runs moto, an AWS API emulator, as a child process for tests and trial deployments. */
+/** Runs moto, a mock of the AWS APIs, as a child process for tests, `npm run trial` and `npm run rehearse`. */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -113,6 +113,7 @@ export function withoutAwsSettings(environment: NodeJS.ProcessEnv): NodeJS.Proce
   return { ...Object.fromEntries(others), AWS_CONFIG_FILE: devNull, AWS_SHARED_CREDENTIALS_FILE: devNull };
 }
 
+/** One line from `serve.py`: the call's ID, and either the API result (`answer`) or an AWS error (`fault`). */
 const responseSchema = z.object({
   id: z.number(),
   answer: z.unknown().optional(),

@@ -1,5 +1,6 @@
 /**
- * Emulates a public ACME CA with Caddy's ACME server. The binary comes from the image that requests the certificates.
+ * Emulates a public ACME CA, such as Let's Encrypt, in a rehearsal (the local emulation of AWS). It runs Caddy's ACME
+ * server, using the Caddy binary from an instance image.
  */
 
 import { spawn } from 'node:child_process';
@@ -11,11 +12,14 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { INTERNET, type RehearsalCa } from './world.ts';
 
-/** Caddy's default CA is Let's Encrypt. After a failure, it tries the staging environment first. */
+/**
+ * The host names that this CA impersonates. Caddy requests certificates from Let's Encrypt, and retries on its staging
+ * server.
+ */
 export const ACME_HOST_NAMES = ['acme-v02.api.letsencrypt.org', 'acme-staging-v02.api.letsencrypt.org'];
 
 const CADDY = 'usr/bin/caddy';
-/** The sandbox has a private `/run`. */
+/** Caddy's working directory. A rehearsal has a private `/run`, so nothing is left on the host. */
 const FOLDER = '/run/public-authority';
 
 /**

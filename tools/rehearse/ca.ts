@@ -1,11 +1,14 @@
-/** The rehearsal's CA, which replaces the AWS and public CAs. Its private key never leaves the sandbox. */
+/**
+ * The CA of a rehearsal (the local emulation of AWS), which replaces the AWS and public CAs. Its private key never
+ * leaves the rehearsal.
+ */
 
 import { createNodeCertificate, createCa as createSigner } from '../../app/cli/keys/certificates.ts';
 import type { RehearsalCa } from './world.ts';
 
 type Issued = Awaited<ReturnType<RehearsalCa['issue']>>;
 
-/** Long enough to outlast a forgotten rehearsal. */
+/** The CA's lifetime, which outlasts even a rehearsal that was left running by mistake. */
 const CA_VALIDITY_DAYS = 365;
 
 export async function createRehearsalCa(): Promise<RehearsalCa> {

@@ -1,6 +1,6 @@
 /**
- * The steps that take an empty account to its first sign-up, in the order of `docs/aws.md`. The rehearsal emulates
- * `cdk deploy`.
+ * The startup steps of a rehearsal (the local emulation of AWS). They take an empty AWS account to a working service,
+ * in the order of `docs/aws.md`. `cdk deploy` is emulated, and the `picl-idp` commands are real.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -54,6 +54,7 @@ export function firstStart(
     name: `npx picl-idp doctor ${name} --fix`,
     run: (say) => operator.picl(['doctor', name, '--fix', '--assembly', assembly], say),
   };
+  // A single-instance environment has no secrets stacks, and needs no initialization commands.
   if (secrets.length === 0) {
     const heartbeat = `https://${environment.accountsName}/__heartbeat__`;
     return [

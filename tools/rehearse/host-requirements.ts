@@ -1,4 +1,4 @@
-/** Checks that the host meets a rehearsal's requirements before anything starts. */
+/** Checks that the host can run a rehearsal (the local emulation of AWS) before anything starts. */
 
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants, statfsSync } from 'node:fs';
@@ -22,14 +22,14 @@ export const PACKAGES = {
   xfsprogs: 'mkfs.xfs',
 } as const;
 /**
- * Moto needs a virtual environment, which Debian's base Python cannot create. `tools/install-test-packages.sh` has the
- * same check.
+ * The package that lets Debian's Python create the virtual environment for moto (the AWS API mock).
+ * `tools/install-test-packages.sh` has the same check.
  */
 const VENV = 'python3-venv';
 const HAS_VENV = 'import sys, ensurepip, fcntl, venv; sys.exit(sys.version_info < (3, 10))';
 
 const GIB = 2 ** 30;
-/** A host with 12 GiB reports slightly less. */
+/** The requirement is 12 GiB, but a host of that size reports slightly less. */
 const MEMORY_BYTES_MIN = 11.5 * GIB;
 /** Space for four images, their base layers, and the volumes of six Cassandra nodes. */
 const DISK_BYTES_MIN = 10 * GIB;

@@ -1,6 +1,6 @@
 /**
- * A new user's journey: sign up, verify the email, sign in, and get a certificate and Sync tokens. It runs in the
- * sandbox, where the public DNS names resolve to the rehearsal.
+ * Acts as a new user: signs up, verifies the email address, signs in, and gets a certificate and Sync tokens. It runs
+ * inside a rehearsal (the local emulation of AWS), where the public DNS names resolve to the emulated services.
  */
 
 import { createHash, randomBytes } from 'node:crypto';

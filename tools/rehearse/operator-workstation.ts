@@ -1,5 +1,6 @@
 /**
- * Emulates an operator's workstation, which is outside the VPCs and has account credentials and SSM port forwarding.
+ * Emulates an operator's workstation in a rehearsal (the local emulation of AWS). The workstation is outside the VPCs,
+ * and has AWS credentials and SSM port forwarding.
  */
 
 import { type ChildProcess, spawn } from 'node:child_process';

@@ -1,6 +1,6 @@
 /**
- * Deploys new templates to a running rehearsal. Images are built first, outside the sandbox, because the build needs
- * network access.
+ * Implements `npm run rehearse -- deploy`, which deploys new templates to a running rehearsal (the local emulation of
+ * AWS). This process builds the images first, because the rehearsal has no internet access.
  */
 
 import { spawnSync } from 'node:child_process';
@@ -11,7 +11,9 @@ import type { Status } from './console/protocol.ts';
 import { prepareImages } from './images/images.ts';
 import { IMAGE_CACHE } from './start.ts';
 
-/** Avoids `cdk.out`, which would end up owned by root. */
+/**
+ * The directory into which the working tree is synthesized. Using `cdk.out` would leave that directory owned by root.
+ */
 const WORKING_TREE = '.cache/rehearsal/cdk.out';
 
 export interface DeployOptions {

@@ -1,4 +1,7 @@
-/** Wires the emulated services into an empty AWS account. `first-start.ts` then deploys an environment into it. */
+/**
+ * Assembles a rehearsal (the local emulation of AWS) from its emulated services. The result is an empty AWS account,
+ * into which `first-start.ts` deploys an environment.
+ */
 
 import { explain } from '../../app/cli/explain.ts';
 import { type AssembledStack, accountAndRegionOf } from '../../cli/assembly.ts';
@@ -42,12 +45,18 @@ export interface Rehearsal {
   readonly aws: Aws;
   readonly operator: OperatorWorkstation;
   readonly stacks: RehearsedStacks;
-  /** Resolves when OpenSearch has started, or at once if no stack declares it. @throws Error when it could not start */
+  /**
+   * Resolves when OpenSearch has started, or immediately if no stack declares it.
+   * @throws Error if OpenSearch failed to start.
+   */
   searchStarted(): Promise<void>;
   close(): Promise<void>;
 }
 
-/** Starts the emulated account without any stacks. Must run inside a sandbox. */
+/**
+ * Starts the emulated account without any stacks. Must run inside the sandbox (the rehearsal's private Linux
+ * namespaces).
+ */
 export async function openRehearsal({
   environment,
   stacks: wanted,

@@ -1,4 +1,7 @@
-/** Starts, enters and configures the sandbox, which is the set of Linux namespaces that `sandbox.sh` creates. */
+/**
+ * Starts, enters and configures the sandbox: the private Linux namespaces in which a rehearsal (the local emulation of
+ * AWS) runs. `sandbox.sh` creates them.
+ */
 
 import { type ChildProcess, execFileSync, type SpawnOptions, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -53,7 +56,7 @@ export function configureSandbox({ certificate }: RehearsalCa): string {
     // The sandbox has a private mount namespace, so the host is unaffected.
     if (existsSync(mountPoint)) execFileSync('mount', ['--bind', file, mountPoint]);
   }
-  // This process also calls the service as a client.
+  // Trust the CA in this process too, because it sends HTTPS requests to the emulated services.
   setDefaultCACertificates([...getCACertificates('default'), certificate]);
   return '/run/authorities.pem';
 }

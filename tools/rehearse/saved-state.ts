@@ -1,5 +1,6 @@
 /**
- * Saves and restores secrets between rehearsals (`--keep`). The data on retained volumes cannot be read without them.
+ * Saves and restores secrets between runs of `npm run rehearse -- --keep`. The data on retained volumes cannot be read
+ * without them.
  */
 
 import { existsSync } from 'node:fs';

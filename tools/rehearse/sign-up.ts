@@ -1,6 +1,6 @@
 /**
- * The console's `sign-up` command. From inside the sandbox, it signs up a user through the public DNS names and obtains
- * Sync tokens.
+ * Implements `npm run rehearse -- sign-up`. It signs up a user through the emulated environment's public DNS names and
+ * obtains Sync tokens.
  */
 
 import { internalName } from '../../lib/names.ts';

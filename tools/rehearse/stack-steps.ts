@@ -1,4 +1,7 @@
-/** Creates, updates, rolls back and deletes one stack, recording CloudFormation's statuses and events. */
+/**
+ * Creates, updates, rolls back and deletes one stack in a rehearsal (the local emulation of AWS), and records the
+ * statuses and events that CloudFormation would report.
+ */
 
 import type { AssembledStack } from '../../cli/assembly.ts';
 import type { Deployment, ResourceFailure } from '../trial/deploy.ts';

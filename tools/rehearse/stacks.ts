@@ -1,4 +1,7 @@
-/** Manages a rehearsal's stacks with CloudFormation semantics, on top of the deployment engine in `tools/trial`. */
+/**
+ * Manages the stacks of a rehearsal (the local emulation of AWS) with CloudFormation semantics, on top of the
+ * deployment engine in `tools/trial`.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { AssembledStack } from '../../cli/assembly.ts';

@@ -1,6 +1,6 @@
 /**
- * Starts a rehearsal. It builds the images on the host, which needs network access, and then runs the supervisor in a
- * sandbox.
+ * Starts a rehearsal (the local emulation of AWS). It first builds the instance images, which needs internet access. It
+ * then runs `supervisor.ts` in a sandbox of private Linux namespaces.
  */
 
 import type { ChildProcess } from 'node:child_process';

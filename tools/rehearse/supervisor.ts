@@ -1,4 +1,7 @@
-/** The init process of a rehearsal's sandbox. It deploys the environment and serves console requests. */
+/**
+ * The main process of a rehearsal (the local emulation of AWS). It runs in the sandbox that `start.ts` creates, deploys
+ * the environment, and then serves the subcommands of `npm run rehearse`.
+ */
 
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';

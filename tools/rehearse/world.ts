@@ -1,6 +1,6 @@
 /**
- * The interfaces and addresses that a rehearsal's components share. Each component has its own directory, and
- * `rehearsal.ts` wires them together.
+ * The interfaces and IP addresses that the components of a rehearsal (the local emulation of AWS) share. `rehearsal.ts`
+ * wires the components together. They run in a sandbox of private Linux namespaces.
  */
 
 import type { Moto } from '../moto/moto.ts';
@@ -76,7 +76,7 @@ export interface CommandResult {
   readonly stderr: string;
 }
 
-/** The containers that mirror moto's instances, volumes and interfaces. */
+/** The containers that mirror the instances, volumes and interfaces in moto (the AWS API mock). */
 export interface Machines {
   readonly running: readonly Machine[];
   /**
@@ -97,7 +97,7 @@ export interface Machines {
 /** The health of a target as its load balancer reports it. */
 export interface TargetHealth {
   readonly targetGroupArn: string;
-  /** An instance id, or an address. */
+  /** An instance ID or an IP address. */
   readonly targetId: string;
   readonly port: number;
   /** `draining` means deregistered, with requests still in flight. */
@@ -157,8 +157,9 @@ export function publicAddressOfLink({ address, elasticAddress }: Pick<Link, 'add
 }
 
 /**
- * The public address of a private address or range: 10.41.0.9 is 52.41.0.9, 172.20.0.9 is 53.20.0.9, and 192.168.0.9 is 53.168.0.9.
- * The last two share 53/8, because their second octets never overlap.
+ * Maps a private IP address or CIDR block to its emulated public equivalent by replacing the first octet: 10 becomes
+ * 52, and both 172 and 192 become 53. The ranges 172.16/12 and 192.168/16 can share 53/8, because their second octets
+ * never overlap.
  */
 export function publicAddressOf(address: string): string {
   return address.replace(/^10\./, '52.').replace(/^(172|192)\./, '53.');

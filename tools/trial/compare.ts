@@ -1,4 +1,7 @@
-/** Compares the properties that a template declares with those that were read back. */
+/**
+ * Compares the properties that a template declares with those that a trial deployment (`npm run trial`) reads back from
+ * the AWS API mock.
+ */
 
 import type { Properties } from '../../cli/assembly.ts';
 import type { Difference } from './resource-registry.ts';

@@ -1,4 +1,7 @@
-/** Creates or updates one resource through its service API. */
+/**
+ * Creates or updates one CloudFormation resource in moto (the AWS API mock), through the resource's service API. This
+ * is part of `npm run trial`.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
 import { type AssembledStack, asObject, type Resource } from '../../cli/assembly.ts';
@@ -37,7 +40,7 @@ export async function createOrUpdate(stack: AssembledStack, id: string, scope: S
     const holder = other === undefined ? 'a pre-existing resource' : `${other.stack.name}/${other.id}`;
     throw new RangeError(`${made.physicalId} is taken by ${holder}`);
   }
-  // Free the old name, so that a rollback can recreate the resource.
+  // Delete the replaced resource. This frees its name, so that a rollback can recreate it.
   if (existing !== undefined) await removeResource(existing, account);
   registry.add({ stack, id, resource, ...made, declared, coverage: coverageOf(handler) });
 }
@@ -70,7 +73,10 @@ function coverageOf({ read, modelled }: ResourceHandler): Coverage {
   return modelled ? 'modelled' : 'checked';
 }
 
-/** Lists existing names for types whose create API overwrites silently. CloudFormation rejects such collisions. */
+/**
+ * Lists the physical IDs that existed before the deployment, for types whose create API silently overwrites a resource.
+ * CloudFormation rejects such collisions.
+ */
 function takenNames(
   handler: ResourceHandler,
   type: string,

@@ -1,6 +1,6 @@
 /**
- * Finds literal ARNs, mostly in policies, that point to nonexistent resources. AWS accepts them at deployment, and they
- * fail only on first use.
+ * Finds literal ARNs, mostly in policies, that point to nonexistent resources after a trial deployment
+ * (`npm run trial`). AWS accepts such ARNs at deployment, and they fail only on first use.
  */
 
 import { asObject, type Properties } from '../../cli/assembly.ts';

@@ -1,6 +1,6 @@
 /**
- * The deployment engine. It creates each resource of a stack in moto through its service API, in CloudFormation's
- * dependency order.
+ * The CloudFormation emulator behind `npm run trial` and `npm run rehearse`. It creates each resource of a stack in
+ * moto (the AWS API mock) through the resource's service API, in dependency order.
  */
 
 import type { AssembledStack } from '../../cli/assembly.ts';

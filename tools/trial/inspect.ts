@@ -1,4 +1,7 @@
-/** Reads deployed resources back from moto and reports how they differ from the templates. */
+/**
+ * Reads the resources of a trial deployment (`npm run trial`) back from moto (the AWS API mock), and reports how they
+ * differ from the templates.
+ */
 
 import type { Moto } from '../moto/moto.ts';
 import { differencesOf } from './compare.ts';
@@ -8,7 +11,10 @@ import type { ReadCall } from './handlers/resource-handler.ts';
 import { cachedReader } from './resource-context.ts';
 import type { CreatedResource, Difference, ResourceRegistry } from './resource-registry.ts';
 
-/** An environment's `tags` are in every taggable resource, but most services do not return tags with the resource. */
+/**
+ * The properties that hold tags. An environment's custom `tags` appear in every taggable resource, but most services do
+ * not return tags with the resource. With custom tags, these properties are therefore compared only if returned.
+ */
 const TAG_PROPERTIES = [
   'Tags',
   'TagSpecifications',

@@ -1,4 +1,4 @@
-/** Exports and outputs of stacks, available once their stack is deployed. */
+/** Stores the outputs and exports of the CloudFormation stacks in a trial deployment (`npm run trial`). */
 
 import { type AssembledStack, asObject, type TemplateValue } from '../../cli/assembly.ts';
 import { evaluate, type Scope } from './evaluate.ts';

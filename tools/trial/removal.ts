@@ -1,4 +1,4 @@
-/** Deletes a stack's resources in reverse creation order, as CloudFormation does. */
+/** Deletes a stack's resources from moto (the AWS API mock) in reverse creation order, as CloudFormation does. */
 
 import { type AssembledStack, asArray, asObject, type Properties } from '../../cli/assembly.ts';
 import type { Moto } from '../moto/moto.ts';
@@ -6,6 +6,7 @@ import { resourcesInOrder } from './order.ts';
 import type { Outputs } from './outputs.ts';
 import type { CreatedResource, WritableRegistry } from './resource-registry.ts';
 
+/** The state of the emulated AWS account that stacks are deployed to. */
 export interface Account {
   readonly moto: Moto;
   readonly registry: WritableRegistry;

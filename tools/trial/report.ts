@@ -1,4 +1,7 @@
-/** Formats the result of a trial deployment: resource counts, errors and differences per stack. */
+/**
+ * Formats the result of `npm run trial`, which deploys to moto (the AWS API mock): resource counts, errors and
+ * differences per stack.
+ */
 
 import type { AssembledStack } from '../../cli/assembly.ts';
 import type { Deployed, ResourceFailure } from './deploy.ts';

@@ -1,4 +1,7 @@
-/** Creates the context through which resource handlers call moto for a given stack and region. */
+/**
+ * Creates the context through which the resource handlers of `npm run trial` call moto (the AWS API mock) for a given
+ * stack and region.
+ */
 
 import { createHash } from 'node:crypto';
 import { type AssembledStack, asObject } from '../../cli/assembly.ts';
@@ -39,7 +42,10 @@ export function createResourceContext(
   };
 }
 
-/** Returns a reader that caches every response. It is valid only until the next write. */
+/**
+ * Returns a function for read-only API calls that caches every response. Discard it after a write, because the cache is
+ * never invalidated.
+ */
 export function cachedReader(moto: Moto, region: string): ReadCall {
   const cache = new Map<string, ReturnType<ReadCall>>();
   return (operation, parameters = {}) => {

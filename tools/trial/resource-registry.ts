@@ -1,4 +1,6 @@
-/** The resources that a deploy has created, by logical id and by physical id. */
+/**
+ * Indexes the CloudFormation resources that were created in moto (the AWS API mock), by logical ID and by physical ID.
+ */
 
 import type { Properties, StackResource } from '../../cli/assembly.ts';
 

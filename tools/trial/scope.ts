@@ -1,4 +1,7 @@
-/** Builds the scope in which a stack's intrinsic functions look up resources, parameters, exports and conditions. */
+/**
+ * Builds the scope in which CloudFormation intrinsic functions look up a stack's resources, parameters, exports and
+ * conditions during a trial deployment (`npm run trial`).
+ */
 
 import { randomUUID } from 'node:crypto';
 import type { AssembledStack, Properties, TemplateValue } from '../../cli/assembly.ts';

@@ -1,4 +1,7 @@
-/** Runs a trial deployment: prepares the account, creates the resources and compares them with the templates. */
+/**
+ * Runs a trial deployment (`npm run trial`) against moto (the AWS API mock): prepares the account, creates the
+ * resources and compares them with the templates.
+ */
 
 import type { AssembledStack } from '../../cli/assembly.ts';
 import { BAKE_COMMAND, NOT_BAKED_RULE } from '../../regions/baked-images.ts';
@@ -8,7 +11,7 @@ import { inspect } from './inspect.ts';
 import { stacksInOrder } from './order.ts';
 import type { Trial } from './report.ts';
 
-/** Newer than any template requires. */
+/** The CDK bootstrap version to report, which is newer than any template requires. */
 const BOOTSTRAP_VERSION = '30';
 
 export interface PublicZone {
@@ -26,7 +29,8 @@ export async function tryDeploy(
   zones: readonly PublicZone[],
   onStack?: (stack: AssembledStack) => void,
 ): Promise<Trial> {
-  // CloudFormation would reject these stacks; moto evaluates no rules.
+  // A template rule makes CloudFormation reject a stack whose AMIs have not been built (baked). Moto ignores rules, so
+  // check here.
   const unbaked = stacks
     .filter(({ template }) => template.Rules?.[NOT_BAKED_RULE] !== undefined)
     .map(({ name }) => name);

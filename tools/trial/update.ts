@@ -1,4 +1,7 @@
-/** Updates existing resources in place. It supports the changes that a rolling deployment needs. */
+/**
+ * Updates CloudFormation resources in place in moto (the AWS API mock). It supports the changes that a rolling
+ * deployment needs.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
 import type { Properties } from '../../cli/assembly.ts';
@@ -10,7 +13,7 @@ interface Change {
   readonly allowed: readonly string[];
   /**
    * Applies the change in moto and returns the new ID and attributes.
-   * @default - only the registry is updated, which the rehearsal reads
+   * @default - only the resource registry is updated, from which `npm run rehearse` configures its emulated services
    */
   readonly apply?: (context: ResourceContext, before: CreatedResource, declared: Properties) => Promise<CreateResult>;
 }

@@ -1,5 +1,6 @@
 /**
- * Emulates account-level APIs (quotas, zones, caller identity) that moto lacks or that return another account's data.
+ * Emulates account-level APIs (quotas, zones, caller identity) in a rehearsal (the local emulation of AWS). Moto, the
+ * AWS API mock, either lacks them or returns data that does not match the environment's account.
  */
 
 import { asArray, asObject, type TemplateValue } from '../../../cli/assembly.ts';

@@ -1,6 +1,6 @@
 /**
- * A proxy in front of moto. It authorizes the caller, handles the operations that moto lacks, and forwards all other
- * requests unchanged.
+ * The AWS API endpoint of a rehearsal (the local emulation of AWS). This proxy authorizes the caller, handles the
+ * operations that moto (the AWS API mock) lacks, and forwards all other requests to moto unchanged.
  */
 
 import {
@@ -37,7 +37,8 @@ export interface ApiProxyDeps {
   readonly machines: Pick<Machines, 'running'>;
   readonly operations: Operations;
   /**
-   * Returns the access-denied message, or undefined if the call is allowed. `address` is the request's source address.
+   * Returns the access-denied message, or undefined if the call is allowed. `address` is the request's source IP
+   * address.
    */
   readonly refusalOf: (call: AwsCall, machine: Machine, address: string) => Promise<string | undefined>;
   readonly log: CallLog;

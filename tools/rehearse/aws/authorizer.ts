@@ -1,4 +1,7 @@
-/** Authorizes an instance's API calls against its IAM role and the policy of the VPC endpoint that it used. */
+/**
+ * Emulates IAM in a rehearsal (the local emulation of AWS). Each API call from an instance is checked against the
+ * instance's role, and against the policy of the VPC endpoint that the call went through.
+ */
 
 import type { Properties } from '../../../cli/assembly.ts';
 import { asArray, asObject } from '../../../cli/assembly.ts';
@@ -13,8 +16,7 @@ type Statements = readonly Properties[];
 export interface Authorizer {
   /**
    * Returns the AWS access-denied message, or undefined if the call is allowed.
-   * @param address the source address, which is one of the instance's private addresses unless the request left the
-   * VPC.
+   * @param address the source IP address. A private address of the instance means that the request stayed in the VPC.
    */
   refusalOf(call: AwsCall, machine: Machine, address: string): Promise<string | undefined>;
   /** Returns the actions that the instance's role does not allow on `*`. */

@@ -1,5 +1,6 @@
 /**
- * Starts the emulated AWS endpoints of a rehearsal: the instance metadata service and the API proxy in front of moto.
+ * Starts the AWS endpoints of a rehearsal (the local emulation of AWS): the instance metadata service, and the API
+ * proxy in front of moto (the AWS API mock).
  */
 
 import type { Server } from 'node:http';
@@ -48,7 +49,7 @@ export interface Aws extends Pick<CallLog, 'calls' | 'refused'> {
   close(): Promise<void>;
 }
 
-/** Listens on the `INTERNET` addresses, which must already be configured in the sandbox. */
+/** Starts the servers. The IP addresses in `INTERNET` must already be assigned in this process's network namespace. */
 export async function openAws(world: EmulatedAccount, deps: AwsDeps): Promise<Aws> {
   const log = createCallLog(deps.onCall);
   const mailboxes = await openMailboxes();

@@ -1,14 +1,14 @@
-/** Records the AWS API calls of instances and operators, for tests and the console. */
+/** Records the AWS API calls made in a rehearsal (the local emulation of AWS), for tests and the `status` command. */
 
 import type { Machine } from '../world.ts';
 import type { AwsCall } from './call.ts';
 
-/** Enough to cover the boot of all instances. The oldest calls are dropped first. */
+/** The number of calls to retain, which covers the boot of all instances. The oldest calls are dropped first. */
 const CALLS_MAX = 20_000;
 const REFUSED_MAX = 1000;
 
 export interface LoggedCall {
-  /** ms since the epoch */
+  /** The time of the call, in ms since the epoch. */
   readonly at: number;
   readonly service: string;
   readonly region: string;

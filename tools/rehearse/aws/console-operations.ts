@@ -1,4 +1,7 @@
-/** Emulates EC2 GetConsoleOutput, which returns an instance's boot messages. */
+/**
+ * Emulates EC2 GetConsoleOutput, which returns an instance's boot messages, in a rehearsal (the local emulation of
+ * AWS).
+ */
 
 import type { Machines } from '../world.ts';
 import type { Operations } from './api-proxy.ts';
@@ -7,7 +10,7 @@ import { text } from './call.ts';
 const READ_SECONDS_MAX = 10;
 /** The amount of console output that AWS retains. */
 const BYTES_MAX = 65_536;
-/** The console shows systemd's own messages, but not service logs. */
+/** Prints systemd's own messages without service logs, like the console of an EC2 instance. */
 const READ = `journalctl --boot --no-pager --output=short-iso _PID=1 | tail --bytes=${BYTES_MAX}`;
 
 export function consoleOperations(machines: Pick<Machines, 'running' | 'run'>): Operations {

@@ -1,5 +1,6 @@
 /**
- * Fake instance credentials. The access key ID encodes the instance ID, so a signed request identifies its instance.
+ * Fake instance credentials for a rehearsal (the local emulation of AWS). The access key ID encodes the instance ID, so
+ * a signed request identifies its instance.
  */
 
 import type { Machine } from '../world.ts';

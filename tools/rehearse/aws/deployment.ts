@@ -1,11 +1,12 @@
 /**
- * Types for the CloudFormation state of a rehearsal's stacks. The registry holds the resources and their physical IDs.
+ * Types for the state of CloudFormation stacks in a rehearsal (the local emulation of AWS). The stacks' resources are
+ * tracked separately, in `ResourceRegistry`.
  */
 
 export interface StackEvent {
   /** ms since the epoch */
   readonly at: number;
-  /** The stack name, for an event about the stack itself. */
+  /** The resource's logical ID, or the stack name for an event about the stack itself. */
   readonly logicalId: string;
   readonly physicalId: string;
   /** For example AWS::EC2::Volume. */
@@ -46,7 +47,7 @@ export interface Deployment {
    */
   delete(stack: DeployedStack): Promise<void>;
   /**
-   * Rolls back an update once its current steps finish. An instance refresh finishes when it is cancelled.
+   * Rolls back an update once its current steps finish. A running instance refresh must be cancelled separately.
    * @throws Error if no update is in progress.
    */
   cancelUpdate(stack: DeployedStack): Promise<void>;

@@ -1,6 +1,6 @@
 /**
- * Caches moto's DescribeInstances responses until the next EC2 or Auto Scaling write. Without the cache, polling twice
- * a second uses a quarter of a CPU core.
+ * Caches the DescribeInstances responses of moto (the AWS API mock) until the next EC2 or Auto Scaling write.
+ * `npm run rehearse` polls the instances twice a second, which would otherwise use a quarter of a CPU core.
  */
 
 import type { Moto, MotoCall } from '../../moto/moto.ts';

@@ -1,4 +1,7 @@
-/** Implements DescribeTargetHealth from real health checks, because moto reports every target as healthy. */
+/**
+ * Implements DescribeTargetHealth in a rehearsal (the local emulation of AWS). It returns the results of real health
+ * checks, because moto (the AWS API mock) reports every target as healthy.
+ */
 
 import type { LoadBalancers, TargetHealth } from '../world.ts';
 import type { Operations } from './api-proxy.ts';

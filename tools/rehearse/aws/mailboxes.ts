@@ -1,4 +1,6 @@
-/** Captures email sent through emulated SES and serves it with the mail sink's HTTP interface. */
+/**
+ * Captures the email that a rehearsal (the local emulation of AWS) sends through SES, and serves it in an HTTP inbox.
+ */
 
 import { createHash } from 'node:crypto';
 import { createHttpSink, SINK_STYLE } from '../../../app/mail/sink/http.ts';
@@ -20,7 +22,9 @@ export interface MailboxServer {
   close(): Promise<void>;
 }
 
-/** Listens on `INTERNET.mailboxes`, which must already be configured in the sandbox. */
+/**
+ * Starts the inbox. The IP address `INTERNET.mailboxes` must already be assigned in this process's network namespace.
+ */
 export async function openMailboxes(): Promise<MailboxServer> {
   const mailboxes = createMailboxes(Date.now);
   const log = createLogger({ service: 'mailboxes', level: 'warn' });

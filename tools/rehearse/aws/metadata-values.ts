@@ -1,4 +1,4 @@
-/** Builds the instance metadata of an instance as a map from path to value. */
+/** Builds the values that the instance metadata service returns in a rehearsal (the local emulation of AWS). */
 
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
 import { type Link, type Machine, publicAddressOfLink } from '../world.ts';

@@ -1,5 +1,6 @@
 /**
- * Emulates the instance metadata service (IMDSv2 only). One server identifies all instances by their source address.
+ * Emulates the instance metadata service (IMDSv2 only) in a rehearsal (the local emulation of AWS). One server serves
+ * all instances, and identifies each by its source IP address.
  */
 
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto';
@@ -38,7 +39,7 @@ export async function startMetadata(
     const address = request.socket.remoteAddress?.replace('::ffff:', '') ?? '';
     const machine = machines.running.find(({ links }) => links.some((link) => link.address === address));
     if (machine === undefined) return [403, `no instance has the address ${address}`];
-    if (request.method === 'PUT') return handleTokenRequest(request, (seconds) => tokens.give(address, seconds));
+    if (request.method === 'PUT') return handleTokenRequest(request, (seconds) => tokens.issue(address, seconds));
     if (!tokens.isValid(address, request.headers[TOKEN_HEADER])) return [401, 'a token is required'];
     const [pathname = ''] = (request.url ?? '').split('?');
     if (!VERSION.test(pathname)) return NOT_FOUND;
@@ -78,7 +79,7 @@ function createTokens() {
   const sign = (address: string, expiresAt: string) =>
     createHmac('sha256', secret).update(`${address} ${expiresAt}`).digest('base64url');
   return {
-    give: (address: string, seconds: number) => {
+    issue: (address: string, seconds: number) => {
       const expiresAt = String(Date.now() + seconds * 1000);
       return `${expiresAt}.${sign(address, expiresAt)}`;
     },

@@ -15,6 +15,10 @@ export interface PermissionContext {
   readonly tagsOf: (id: string, region: string) => Promise<Readonly<Record<string, string>>>;
 }
 
+/**
+ * Returns the permissions that a call needs. An omitted action defaults to the operation, and an omitted resource
+ * is not checked.
+ */
 type Reader = (
   call: AwsCall,
   facts: PermissionContext,

@@ -1,4 +1,7 @@
-/** Emulates SSM Run Command by running the script in the instance's container and returning its output. */
+/**
+ * Emulates SSM Run Command in a rehearsal (the local emulation of AWS) by running the script in the instance's
+ * container.
+ */
 
 import { randomUUID } from 'node:crypto';
 import { asArray, asObject, type TemplateValue } from '../../../cli/assembly.ts';

@@ -1,4 +1,7 @@
-/** Emulates the Auto Scaling APIs for instance refreshes and scaling activities, which moto lacks. */
+/**
+ * Emulates the Auto Scaling APIs for instance refreshes and scaling activities in a rehearsal (the local emulation of
+ * AWS), because moto (the AWS API mock) lacks them.
+ */
 
 import { asArray, asObject } from '../../../cli/assembly.ts';
 import { at } from '../../trial/handlers/resource-handler.ts';
@@ -48,7 +51,8 @@ export function scalingOperations({ moto }: Pick<EmulatedAccount, 'moto'>, refre
       const [group] = await readGroups({ moto }, region, [groupName]);
       const templateId = group?.LaunchTemplate?.LaunchTemplateId;
       if (templateId === undefined) return undefined;
-      // Each group has its own launch template, and terminated instances keep the tag.
+      // Find the group's instances by their launch template tag, which terminated instances keep. Each group has its
+      // own template.
       const Filters = [{ Name: 'tag:aws:ec2launchtemplate:id', Values: [templateId] }];
       const response = await moto.call({
         service: 'ec2',
@@ -85,7 +89,7 @@ function newestFirst(one: Activity, other: Activity): number {
 function activitiesOf(instance: ReturnType<typeof asObject>, groupName: string): readonly Activity[] {
   const id = String(instance['InstanceId']);
   const launched = activityOf(`Launching a new EC2 instance: ${id}`, groupName, String(instance['LaunchTime']));
-  // Such as "User initiated (2026-12-22 15:41:42 UTC)".
+  // The termination time is part of the reason, such as "User initiated (2026-12-22 15:41:42 UTC)".
   const [, date, time] = /\((\S+) (\S+) UTC\)/.exec(String(instance['StateTransitionReason'])) ?? [];
   const isGone = at(instance, 'State.Name') === 'terminated' && date !== undefined;
   return isGone ? [launched, activityOf(`Terminating EC2 instance: ${id}`, groupName, `${date}T${time}Z`)] : [launched];

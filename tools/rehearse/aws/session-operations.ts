@@ -1,6 +1,6 @@
 /**
- * Emulates the SSM session APIs. The fake Session Manager plugin opens the session on the instance named in
- * `StreamUrl`.
+ * Emulates the SSM session APIs in a rehearsal (the local emulation of AWS). The fake Session Manager plugin opens the
+ * session on the instance named in `StreamUrl`.
  */
 
 import { randomUUID } from 'node:crypto';

@@ -1,6 +1,6 @@
 /**
- * Emulates the SSM Agent, which is online only if its instance can reach Systems Manager and has the required
- * permissions.
+ * Emulates the SSM Agent in a rehearsal (the local emulation of AWS). An agent is online only if its instance can reach
+ * Systems Manager and has the required permissions.
  */
 
 import type { Machine, Machines } from '../world.ts';
@@ -16,7 +16,8 @@ const ACTIONS = [
 ];
 const CONNECT_SECONDS_MAX = 3;
 /**
- * How long a successful connectivity check is cached. It covers a series of commands, but still detects a lost route.
+ * How long a successful connectivity check is cached: long enough for a series of commands, and short enough to notice
+ * a lost route.
  */
 const CONNECTIVITY_CACHE_MS = 30_000;
 

@@ -1,4 +1,7 @@
-/** Emulates the CloudFormation APIs for the rehearsal's stacks, which are not created through moto's CloudFormation. */
+/**
+ * Emulates the CloudFormation APIs in a rehearsal (the local emulation of AWS). The rehearsal deploys its stacks
+ * itself, so moto (the AWS API mock) does not know them.
+ */
 
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
 import { DELETE_COMPLETE } from '../stack-steps.ts';

@@ -1,4 +1,4 @@
-/** Reads Availability Zone IDs from `regions/`, because moto maps zone names to different IDs. */
+/** Reads Availability Zone IDs from `regions/`, because moto (the AWS API mock) maps zone names to different IDs. */
 
 import { loadEnvironments } from '../../../regions/environments.ts';
 import type { Zone } from '../../../regions/schema.ts';
@@ -8,6 +8,7 @@ import type { Zone } from '../../../regions/schema.ts';
  * given account takes precedence.
  */
 export function zonesOf(account: string, region: string): readonly Zone[] {
+  // Sort the given account last, so that its zones overwrite the others in the map below.
   const zones = loadEnvironments()
     .environments.toSorted((a, b) => Number(a.account === account) - Number(b.account === account))
     .flatMap(({ regions }) => regions)

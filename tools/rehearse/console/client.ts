@@ -1,4 +1,6 @@
-/** Sends a console request to a running rehearsal from another terminal. */
+/**
+ * Sends a subcommand of `npm run rehearse` to the running rehearsal (the local emulation of AWS) over a Unix socket.
+ */
 
 import { connect } from 'node:net';
 import { join } from 'node:path';

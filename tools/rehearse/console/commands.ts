@@ -1,4 +1,4 @@
-/** Executes console requests against a running rehearsal. */
+/** Executes the subcommands of `npm run rehearse` inside the running rehearsal (the local emulation of AWS). */
 
 import type { AssembledStack } from '../../../cli/assembly.ts';
 import type { Environment } from '../../../regions/schema.ts';
@@ -23,6 +23,8 @@ interface CommandsDeps {
 
 export function createCommands({ rehearsal, environment, images, stacksIn, progress }: CommandsDeps): Commands {
   const { network, machines, balancers, names, aws, operator, stacks } = rehearsal;
+  // The injected network faults: a cut link between the regions, its latency, and the disconnected regions and
+  // zones.
   const state = { isCut: false, delayMs: INTER_REGION_DELAY_MS, lost: new Set<string>() };
   return async (request, say) => {
     switch (request.command) {

@@ -1,4 +1,7 @@
-/** Enters a running rehearsal's sandbox to run a command on an instance, as an operator, or as a client. */
+/**
+ * Implements `exec` and `logs` of `npm run rehearse`. It enters the Linux namespaces of the running rehearsal to run a
+ * command on an instance, as an operator (with AWS credentials), or as a client (without them).
+ */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,4 +1,7 @@
-/** Checks that the running instances can open exactly the connections that the flow matrix allows. */
+/**
+ * Implements `npm run rehearse -- flows`, which checks that instances can open exactly the connections that
+ * `docs/flow-matrix.md` allows.
+ */
 
 import { readTopology } from '../../../cli/topology/model.ts';
 import { readLoadBalancers } from '../load-balancers/declared.ts';
@@ -7,6 +10,7 @@ import type { Rehearsal } from '../rehearsal.ts';
 import { DELETE_COMPLETE } from '../stack-steps.ts';
 
 export interface FlowCheckResult {
+  /** The number of connection attempts. */
   readonly tried: number;
   /** Connection attempts whose outcome contradicts the flow matrix. */
   readonly wrong: readonly string[];

@@ -1,4 +1,7 @@
-/** The messages that the console and a running rehearsal exchange over a root-only Unix socket. */
+/**
+ * The messages that the subcommands of `npm run rehearse` exchange with the running rehearsal (the local emulation of
+ * AWS) over a root-only Unix socket.
+ */
 
 import * as z from 'zod';
 
@@ -17,7 +20,8 @@ export const requestSchema = z.discriminatedUnion('command', [
     /** Deploys only the stacks of this region. */
     region: z.string().optional(),
     /**
-     * Image directories by the SSM parameter that launch templates resolve. Images cannot be built inside the sandbox.
+     * Image directories, keyed by the SSM parameter that launch templates resolve. The sender builds the images,
+     * because the rehearsal has no internet access.
      */
     images: z.record(z.string(), z.string()),
   }),
@@ -43,8 +47,11 @@ export interface Status {
   /** The startup step that is running or has failed. */
   readonly step: string | undefined;
   readonly machines: readonly InstanceStatus[];
+  /** Whether the link between the regions is cut. */
   readonly isCut: boolean;
+  /** The one-way latency between the regions. */
   readonly delayMs: number;
+  /** The regions and Availability Zones that are disconnected. */
   readonly lost: readonly string[];
   /** API calls that an instance's role denied. */
   readonly refused: readonly string[];
@@ -52,5 +59,7 @@ export interface Status {
   readonly operatorEnvironment: Readonly<Record<string, string>>;
 }
 
-/** One line of a response. Progress lines are followed by a result or an error. */
+/**
+ * One line of a response. Progress messages (`line`) are followed by a result (`done`) or an error message (`fault`).
+ */
 export type ConsoleResponse = { readonly line: string } | { readonly done: unknown } | { readonly fault: string };

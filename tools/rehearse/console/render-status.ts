@@ -1,5 +1,5 @@
 /**
- * Renders a rehearsal's status for the terminal: one block per region, one column per zone, and the health of each
+ * Renders the output of `npm run rehearse -- status`: one block per region, one column per zone, and the health of each
  * instance.
  */
 

@@ -1,11 +1,17 @@
-/** The runtime directory, PID file and lock through which other processes find a running rehearsal. */
+/**
+ * The runtime directory, PID file and lock through which other processes find a running rehearsal (the local emulation
+ * of AWS).
+ */
 
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 
-/** Accessible to root only. Set PICL_IDP_REHEARSAL to run a second rehearsal on a host with enough cores. */
+/**
+ * Only root can access this directory. Set PICL_IDP_REHEARSAL to another path to run a second rehearsal on a host with
+ * enough cores.
+ */
 export const RUNTIME_DIRECTORY = process.env['PICL_IDP_REHEARSAL'] ?? '/run/picl-idp-rehearsal';
 const PID_FILE = join(RUNTIME_DIRECTORY, 'pid');
 

@@ -1,4 +1,7 @@
-/** The console server. Each connection sends one command and receives JSON lines until the command finishes. */
+/**
+ * The Unix socket server that receives the subcommands of `npm run rehearse`. Each connection sends one command and
+ * receives JSON lines until the command finishes.
+ */
 
 import { rmSync } from 'node:fs';
 import { createServer, type Server } from 'node:net';

@@ -1,4 +1,7 @@
-/** Reads DNS records, private hosted zones and AWS-assigned host names from the deployed templates. */
+/**
+ * Reads DNS records, private hosted zones and AWS-assigned host names from the templates deployed in a rehearsal (the
+ * local emulation of AWS).
+ */
 
 import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
@@ -12,11 +15,13 @@ export interface DnsRecord {
   readonly zoneId: string;
   readonly name: string;
   readonly type: string;
+  /** The TTL. */
   readonly seconds: number;
   /** The record data in Route 53 syntax. Empty for an alias record. */
   readonly values: readonly string[];
+  /** The target of an alias record. `needsTargets` is Route 53's `EvaluateTargetHealth`. */
   readonly alias: { readonly name: string; readonly needsTargets: boolean } | undefined;
-  /** The region of a latency record. The nearest healthy region is returned. */
+  /** The region of a record that uses latency routing. */
   readonly region: string | undefined;
   readonly checkId: string | undefined;
 }

@@ -1,4 +1,7 @@
-/** Starts the rehearsal's DNS server, which emulates Route 53 for all VPCs and the internet, and its NTP server. */
+/**
+ * Starts the DNS and NTP servers of a rehearsal (the local emulation of AWS). The DNS server emulates Route 53 for all
+ * VPCs and the internet.
+ */
 
 import { asArray, asObject } from '../../../cli/assembly.ts';
 import { covers } from '../../../cli/topology/cidr.ts';
@@ -117,6 +120,6 @@ function hasHealthyTargets({ groups }: LoadBalancer, balancers: Pick<LoadBalance
 /** Shuffles the addresses as AWS does, because clients use the first one. */
 function shuffled(answers: readonly ResolvedRecord[]): readonly ResolvedRecord[] {
   const cnames = answers.filter(({ type }) => type === 'CNAME');
-  const others = answers.filter(({ type }) => type !== 'CNAME').map((one) => ({ one, place: Math.random() }));
-  return [...cnames, ...others.sort((one, other) => one.place - other.place).map(({ one }) => one)];
+  const others = answers.filter(({ type }) => type !== 'CNAME').map((record) => ({ record, sortKey: Math.random() }));
+  return [...cnames, ...others.sort((a, b) => a.sortKey - b.sortKey).map(({ record }) => record)];
 }

@@ -1,4 +1,7 @@
-/** Emulates Route 53 health checks, which probe endpoints from the internet and control DNS failover. */
+/**
+ * Emulates Route 53 health checks in a rehearsal (the local emulation of AWS). They probe endpoints from the internet
+ * and control DNS failover.
+ */
 
 import { request as requestPlain } from 'node:http';
 import { request as requestSecure } from 'node:https';

@@ -1,4 +1,4 @@
-/** An NTP server that emulates the Amazon Time Sync Service (169.254.169.123). */
+/** An NTP server that emulates the Amazon Time Sync Service (169.254.169.123) for `npm run rehearse`. */
 
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
@@ -33,12 +33,14 @@ export async function startNtpServer(): Promise<{ close(): Promise<void> }> {
 
 /** @returns undefined if the message is not an NTP client request. */
 export function ntpReply(message: Buffer, milliseconds: number): Buffer | undefined {
+  // The first byte holds the mode in its lowest three bits, and the version in the next three.
   const first = message[0] ?? 0;
   if (message.length < BYTES || (first & 7) !== MODES.client) return undefined;
   const reply = Buffer.alloc(BYTES);
   const version = first & 0b0011_1000;
   reply[0] = version | MODES.server;
   reply[1] = STRATUM;
+  // Echo the client's poll interval.
   reply[2] = message[2] ?? 0;
   reply.writeInt8(PRECISION, 3);
   // The reference ID is an IPv4 address.

@@ -1,4 +1,7 @@
-/** Resolves DNS queries as Route 53 would, for a client in a VPC or on the internet. */
+/**
+ * Resolves DNS queries in a rehearsal (the local emulation of AWS) as Route 53 would, for a client in a VPC or on the
+ * internet.
+ */
 
 import { covers } from '../../../cli/topology/cidr.ts';
 import { ACME_HOST_NAMES } from '../acme-ca.ts';
@@ -14,12 +17,13 @@ export interface DnsQuery {
 export interface ResolvedRecord {
   readonly name: string;
   readonly type: string;
+  /** The TTL. */
   readonly seconds: number;
   /** The record data in Route 53 syntax. */
   readonly value: string;
 }
 
-/** Routing state that changes between deployments. */
+/** Routing inputs that change at run time, without a deployment. */
 export interface RoutingState {
   /** The region with the lowest latency for internet clients. */
   readonly nearestRegion: string;
@@ -29,7 +33,7 @@ export interface RoutingState {
   readonly lostPlaces: ReadonlySet<string>;
 }
 
-/** A longer CNAME chain is treated as a configuration error. */
+/** The maximum length of a CNAME chain. A longer chain is treated as a configuration error. */
 const ALIASES_MAX = 8;
 const AWS_TTL_SECONDS = 60;
 
@@ -52,6 +56,7 @@ export function resolveQuery(
   }
   const records = visibleRecords(names, name, region);
   const named = records.filter((record) => record.name === name);
+  // A name without records still exists if one of its subdomains has records.
   if (named.length === 0) return records.some((record) => record.name.endsWith(`.${name}`)) ? [] : undefined;
   const other = named.find((record) => record.type === 'CNAME');
   if (other !== undefined && type !== 'CNAME') {

@@ -1,6 +1,6 @@
 /**
- * The base of every image: Debian 12, plus the cloud image packages that the Image Builder documents and our systemd
- * units rely on.
+ * The base of every instance image in a rehearsal (the local emulation of AWS): Debian 12, plus the packages that our
+ * Image Builder documents and systemd units expect from a cloud image.
  */
 
 import { mkdirSync, writeFileSync } from 'node:fs';

@@ -1,4 +1,7 @@
-/** Builds one image by running its steps on a copy of a cached base layer. */
+/**
+ * Builds one instance image for a rehearsal (the local emulation of AWS). It runs the Image Builder steps on a copy of
+ * a cached base layer.
+ */
 
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
@@ -14,15 +17,17 @@ export interface BuildContext {
   readonly onProgress: (line: string) => void;
   readonly host: HostSettings;
   /** Builds in progress by hash, so that images can share a base layer. */
-  readonly begun: Map<string, Promise<void>>;
+  readonly buildsByHash: Map<string, Promise<void>>;
 }
 
 const IN_ROOT = resolve('tools/rehearse/images/in-root.sh');
 const BOOT = resolve('tools/rehearse/images/boot.sh');
 const SANDBOX_SCRIPT = resolve('tools/rehearse/sandbox.sh');
-/** Timeout for commands that are not document steps. */
+/** The timeout for helper commands. Image Builder steps have their own timeouts. */
 const COMMAND_SECONDS_MAX = 900;
-/** Downloads that a step reuses if their digests match. They do not change between releases. */
+/**
+ * Directories of downloaded files that do not change between releases. A step reuses the files if their digests match.
+ */
 const DOWNLOADS = ['/opt/cassandra/lib'];
 /**
  * A command prefix that ties mmdebstrap's children and mounts to this process, so that they are cleaned up even after a
@@ -68,8 +73,8 @@ export async function buildImage(context: BuildContext, plan: ImagePlan): Promis
 }
 
 /**
- * Builds the layer with the steps that precede the release installation.
- * @returns the directory of its root file system.
+ * Builds the base layer from the steps that run before the application is installed.
+ * @returns the directory of the layer's root file system.
  */
 async function buildBaseLayer(context: BuildContext, steps: readonly Step[]): Promise<string> {
   const { folder, host } = context;
@@ -103,10 +108,10 @@ async function bootstrapDebian(context: BuildContext, root: string): Promise<voi
 
 /** Builds a root file system unless it is cached or already being built. */
 function buildOnce(context: BuildContext, hash: string, make: (root: string) => Promise<void>): Promise<void> {
-  const { folder, begun } = context;
+  const { folder, buildsByHash } = context;
   const made =
-    begun.get(hash) ?? (touchCacheEntry(folder, hash) ? Promise.resolve() : addCacheEntry(folder, hash, make));
-  begun.set(hash, made);
+    buildsByHash.get(hash) ?? (touchCacheEntry(folder, hash) ? Promise.resolve() : addCacheEntry(folder, hash, make));
+  buildsByHash.set(hash, made);
   return made;
 }
 
@@ -143,8 +148,8 @@ async function reuseDownloads(
 }
 
 /**
- * Copies a release into the image. The assembly holds it as a directory (the CDK zips it on upload), which the install
- * step also accepts.
+ * Copies the application release into the image. On AWS the release is a zip file, but the cloud assembly holds it as a
+ * directory. The install step accepts both.
  */
 async function placeAsset(
   context: BuildContext,

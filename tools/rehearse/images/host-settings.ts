@@ -1,6 +1,6 @@
 /**
- * Reads the custom CAs, proxies and apt settings that this host uses to download packages. Images contain them only
- * during the build.
+ * Reads the custom CAs, proxies and apt settings that this host uses to download packages. The instance images of
+ * `npm run rehearse` contain them only during the build.
  */
 
 import { execFileSync } from 'node:child_process';

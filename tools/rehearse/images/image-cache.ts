@@ -1,4 +1,7 @@
-/** An LRU cache of root file systems. Entries are added atomically, by one process at a time. */
+/**
+ * An on-disk LRU cache of the root file systems that `npm run rehearse` builds as instance images. Entries are added
+ * atomically, by one process at a time.
+ */
 
 import { execFile, spawn } from 'node:child_process';
 import {
@@ -15,9 +18,11 @@ import {
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 
-/** Two images for each of the last four releases, plus their base layers. Each entry uses 200 to 700 MB. */
+/**
+ * The cache size: two images for each of the last four releases, plus their base layers. Each entry uses 200 to 700 MB.
+ */
 const MAX_ENTRIES = 12;
-/** Longer than another process's build takes on a slow host. */
+/** How long to wait for the lock. This exceeds the time that another process needs for a build on a slow host. */
 const LOCK_SECONDS_MAX = 1_800;
 /** How long to wait for the lock before printing a notice. */
 const WAIT_NOTICE_DELAY_MS = 1_000;
@@ -63,10 +68,7 @@ export async function addCacheEntry(
   }
 }
 
-/**
- * Runs `make` under an exclusive lock. Removes partial builds before it, and evicts the least recently used entries
- * after it.
- */
+/** Takes an exclusive lock, removes partial builds, runs `make`, and then evicts the least recently used entries. */
 export async function withBuildLock(folder: string, make: () => Promise<void>, onWait: () => void): Promise<void> {
   mkdirSync(folder, { recursive: true });
   const unlock = await lock(join(folder, 'lock'), onWait);
@@ -112,7 +114,8 @@ function entriesByLastUse(folder: string): readonly string[] {
 }
 
 /**
- * A running rehearsal mounts its images in a private mount namespace, so the mounts of every process must be checked.
+ * Returns a predicate that is true for entries that no process has mounted. It checks every process, because a
+ * rehearsal mounts its images in a private mount namespace.
  */
 function isUnmounted(): (entry: string) => boolean {
   const mounts = globSync('/proc/[0-9]*/mountinfo').map((path) => {

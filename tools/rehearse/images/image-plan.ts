@@ -1,4 +1,7 @@
-/** Reads the ordered build steps of each Image Builder recipe from an environment's templates. */
+/**
+ * Reads the build steps of each Image Builder recipe from an environment's templates, so that `npm run rehearse` can
+ * build the images locally.
+ */
 
 import { createHash } from 'node:crypto';
 import {
@@ -27,7 +30,7 @@ export interface Step {
 }
 
 export interface ImagePlan {
-  /** A display name: `service` or `ring`. */
+  /** A display name: `service`, or `ring` for the Cassandra image. */
   readonly kind: string;
   /** The SSM parameters through which launch templates find the image. */
   readonly parameters: readonly string[];
@@ -88,7 +91,7 @@ function readImagePlan(image: StackResource): ImagePlan {
       const { Data: data } = referencedProperties(image, component['ComponentArn']);
       return readDocument(JSON.parse(String(data)), valuesOf(component['Parameters']));
     });
-  // .../image/KIND/HASH
+  // A parameter name ends in /image/KIND/HASH.
   return { kind: parameters[0]?.split('/').at(-2) ?? image.id, parameters, steps };
 }
 
@@ -123,7 +126,7 @@ function readActions(
   }
 }
 
-/** The CDK uploads an asset under its hash. */
+/** Extracts an asset's hash from its S3 URL. The CDK uses the hash as the object name. */
 function assetOf(source: string): string {
   const [, hash] = /^s3:\/\/[^/]+\/([0-9a-f]{64})\.zip$/.exec(source) ?? [];
   if (hash === undefined) throw new RangeError(`download: got ${source}, expected an asset: s3://BUCKET/HASH.zip`);

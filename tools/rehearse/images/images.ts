@@ -1,5 +1,6 @@
 /**
- * Builds an environment's images as local root file systems by running their Image Builder documents, and caches them.
+ * Builds and caches the instance images of a rehearsal (the local emulation of AWS). Each image is a root file system
+ * that is built from the environment's Image Builder documents.
  */
 
 import { resolve } from 'node:path';
@@ -33,7 +34,7 @@ export async function prepareImages(
   const missing = plans.filter(({ hash }) => !touchCacheEntry(folder, hash));
   if (missing.length > 0) {
     const buildMissing = async () => {
-      const context = { ...options, folder, host: readHostSettings(process.env), begun: new Map() };
+      const context = { ...options, folder, host: readHostSettings(process.env), buildsByHash: new Map() };
       // Wait for every build to settle before releasing the lock.
       const results = await Promise.allSettled(missing.map((plan) => buildImage(context, plan)));
       for (const one of results) if (one.status === 'rejected') throw one.reason;

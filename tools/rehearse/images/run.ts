@@ -1,4 +1,4 @@
-/** Runs an image build command and writes its output to a log file. */
+/** Runs one command of an image build for `npm run rehearse`, and writes its output to a log file. */
 
 import { spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
@@ -12,6 +12,7 @@ export interface Run {
   readonly what: string;
   readonly command: readonly [string, ...string[]];
   readonly environment: NodeJS.ProcessEnv;
+  /** The timeout, after which the command is killed. */
   readonly secondsMax: number;
   /** The log file, which is overwritten. */
   readonly log: string;

@@ -1,4 +1,7 @@
-/** Auto Scaling behavior that moto lacks: replacing unhealthy instances and balancing a group across its subnets. */
+/**
+ * Replaces unhealthy instances and balances Auto Scaling groups across their subnets in a rehearsal (the local
+ * emulation of AWS). Moto, the AWS API mock, does neither.
+ */
 
 import * as z from 'zod';
 import type { EmulatedAccount, LoadBalancers, Network } from '../world.ts';
@@ -45,8 +48,8 @@ export async function replaceInstance(
 }
 
 /**
- * Runs `start` so that it launches in the subnet with the fewest instances. Moto always uses a group's first subnet, so
- * the subnets are reordered temporarily.
+ * Runs `start`, which launches an instance, and directs that instance to the subnet with the fewest instances. Moto
+ * always uses a group's first subnet, so the subnets are reordered temporarily.
  */
 export async function startInNextSubnet(
   { moto, network }: Pick<EmulatedAccount, 'moto'> & { readonly network: Pick<Network, 'isLost'> },

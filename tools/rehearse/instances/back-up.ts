@@ -1,4 +1,7 @@
-/** Emulates a nightly AWS Backup run: creates snapshots in moto and copies the Cassandra volume files. */
+/**
+ * Implements `npm run rehearse -- backup`, which emulates a nightly AWS Backup run. It creates snapshots in moto (the
+ * AWS API mock) and copies the files that back the Cassandra volumes.
+ */
 
 import * as z from 'zod';
 import type { EmulatedAccount } from '../world.ts';

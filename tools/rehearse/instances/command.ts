@@ -1,4 +1,4 @@
-/** Runs commands with a timeout, on the host or inside an instance's container. */
+/** Runs commands with a timeout, on the host or in a container that emulates an EC2 instance for `npm run rehearse`. */
 
 import { execFile, spawn } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -9,13 +9,16 @@ const COMMAND_TIMEOUT_MS = 60_000;
 const OUTPUT_BYTES_MAX = 1_048_576;
 /** The exit code of coreutils `timeout`. */
 const EXIT_TIMED_OUT = 124;
-/** Matches the environment of systemd units. Node needs NODE_USE_SYSTEM_CA to trust the rehearsal's CA. */
+/**
+ * The environment of commands in a container, which matches that of systemd units. Node needs NODE_USE_SYSTEM_CA to
+ * trust the rehearsal's CA.
+ */
 const MACHINE_ENVIRONMENT = {
   PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
   HOME: '/root',
   LANG: 'C.UTF-8',
   NODE_USE_SYSTEM_CA: '1',
-  // Operator commands poll each Cassandra node every few seconds with a program whose run time is mostly startup.
+  // Speeds up Node's startup. Operator commands start a short Node program on each Cassandra node every few seconds.
   NODE_COMPILE_CACHE: '/var/cache/rehearsal',
 };
 

@@ -1,4 +1,7 @@
-/** Boots a systemd-nspawn container on an existing root file system and network namespace. */
+/**
+ * Boots the systemd-nspawn container that emulates an EC2 instance for `npm run rehearse`. The root file system and
+ * network namespace must already exist.
+ */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,7 +14,10 @@ import { BOOTING_NICENESS } from './cpu-priority.ts';
 /** The init process normally appears within 200 ms, but takes longer while twenty containers start. */
 const INIT_TIMEOUT_MS = 60_000;
 const POLL_MS = 50;
-/** Allows Cassandra to flush to disk. Each unit also has its own stop timeout, and EC2 waits for minutes. */
+/**
+ * The time allowed for a graceful shutdown, in which Cassandra flushes to disk. Each unit also has its own stop
+ * timeout, and EC2 itself waits for minutes.
+ */
 const SHUT_DOWN_TIMEOUT_MS = 90_000;
 const CGROUPS = '/sys/fs/cgroup';
 
@@ -26,7 +32,7 @@ export interface Container {
 }
 
 interface ContainerOptions {
-  /** Also the name of the network namespace. */
+  /** The name of the container and of its network namespace. */
   readonly name: string;
   readonly hostname: string;
   readonly root: string;
@@ -44,7 +50,7 @@ export async function startContainer({ name, hostname, root, consoleFile }: Cont
   const console = openSync(consoleFile, 'w');
   const nspawn = [
     ...['systemd-nspawn', '--quiet', `--directory=${root}`, '--boot', `--machine=${name}`, `--hostname=${hostname}`],
-    // The sandbox has no systemd to register with.
+    // No systemd runs outside the containers, so there is nothing to register with.
     ...['--register=no', '--keep-unit', '--link-journal=no', '--resolv-conf=off', '--timezone=off', '--console=pipe'],
     // Cassandra nodes configure their persistent network interface themselves.
     '--capability=CAP_NET_ADMIN',

@@ -1,6 +1,7 @@
 /**
- * Gives serving instances CPU priority over booting ones. Unlike on AWS, all instances share the host's CPUs: four
- * booting instances would use most of two cores and delay a sign-in's password hashing by ten seconds.
+ * Gives healthy instances CPU priority over booting instances in a rehearsal (the local emulation of AWS), where all
+ * instances share the host's CPUs. Otherwise, four booting instances would use most of two cores and delay a sign-in's
+ * password hashing by ten seconds.
  */
 
 import { globSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -10,8 +11,8 @@ import { setPriority } from 'node:os';
 export const BOOTING_NICENESS = 7;
 
 /**
- * Raises the priority of every process in a container. This includes the password hasher, which should yield only to
- * its own instance.
+ * Raises the priority of every process in a container. This includes the low-priority password hashing process, which
+ * should not have to yield to other instances.
  */
 export function raiseCpuPriority(cgroup: string): void {
   for (const file of globSync(`${cgroup}/**/cgroup.procs`)) {

@@ -1,4 +1,7 @@
-/** Tracks the local containers and runs the steps that reconcile them with moto's instances. */
+/**
+ * Tracks the containers of a rehearsal (the local emulation of AWS), and reconciles them with the EC2 instances in moto
+ * (the AWS API mock).
+ */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EmulatedAccount, LoadBalancers, Network } from '../world.ts';
@@ -14,14 +17,17 @@ import { type ContainerState, nextSteps, type Step } from './plan.ts';
 const PAUSE_MS = 5000;
 /** The maximum number of concurrent boots. More would only compete for CPU. */
 const BOOTS_MAX = 4;
-/** Auto Scaling does not react at once either. On a busy host, each replacement would make more instances miss their health checks. */
+/**
+ * How long an instance must be unhealthy before it is replaced. Real Auto Scaling also reacts with a delay. On a busy
+ * host, immediate replacements would cause more instances to fail their health checks.
+ */
 const REPLACE_AFTER_MS = 30_000;
 
 interface Member {
   readonly name: string;
   /** Moto's description of the instance when it was first seen. */
   readonly instance: Instance;
-  /** Undefined until the image and launch settings have been resolved. */
+  /** The instance's container. Undefined until the image and launch settings have been resolved. */
   local: InstanceContainer | undefined;
   /** The step in progress. */
   work: Promise<void> | undefined;
@@ -33,7 +39,7 @@ interface Member {
   isTerminated: boolean;
   /** Whether the load balancer reported it healthy at the last poll. */
   isHealthy: boolean;
-  /** The start of the current run of failed Auto Scaling health checks. */
+  /** When the instance started failing its Auto Scaling health checks, in ms since the epoch. */
   unhealthySince?: number | undefined;
   /** The last error that was logged, to suppress repeats. */
   lastError: string;
@@ -126,7 +132,7 @@ export function createFleet(world: EmulatedAccount, deps: FleetDeps): Fleet {
       state.isClosing = true;
       const end = async (member: Member) => {
         await member.local?.end('shut down');
-        // A boot may have been in progress.
+        // Stop the container again afterwards, because a boot may have been in progress.
         await member.work;
         await member.local?.end('shut down');
         await member.local?.remove();

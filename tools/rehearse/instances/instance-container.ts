@@ -1,4 +1,7 @@
-/** The lifecycle of one emulated instance: its container, root file system, network interfaces and volumes. */
+/**
+ * Manages one EC2 instance in a rehearsal (the local emulation of AWS): its container, root file system, network
+ * interfaces and volumes.
+ */
 
 import { existsSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
@@ -34,7 +37,7 @@ interface MachineDeps {
   readonly folder: string;
 }
 
-/** Methods must be called sequentially, except `end`, which may be called at any time. */
+/** Methods must be called sequentially, except that the container may be stopped at any time. */
 export interface InstanceContainer {
   readonly description: Machine;
   /** True from just before boot (when the container fetches its metadata) until its network namespace is removed. */
@@ -49,7 +52,7 @@ export interface InstanceContainer {
    * @param onEnd called when the container exits for any reason.
    */
   boot(instance: Instance, onEnd: () => void): Promise<void>;
-  /** Updates the interfaces, volumes and Elastic IP to match the instance in moto. */
+  /** Updates the interfaces, volumes and Elastic IP to match the instance in moto (the AWS API mock). */
   adjust(instance: Instance): Promise<void>;
   /** Stops the container. `killed` emulates a hardware failure, so peers receive no further packets. */
   end(how: 'shut down' | 'killed'): Promise<void>;
@@ -70,6 +73,7 @@ export function createInstanceContainer(
   let ending: Promise<void> | undefined;
   let bootedAt = Date.now();
 
+  // The primary interface takes its security groups and public IP setting from the launch template.
   const linkOf = ({ index, ...link }: Interface): Link => {
     if (index > 0) return link;
     const securityGroupIds = launch.securityGroupIds.length > 0 ? launch.securityGroupIds : link.securityGroupIds;

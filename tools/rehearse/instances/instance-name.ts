@@ -1,4 +1,4 @@
-/** Resolves an instance name given on the command line. */
+/** Resolves an instance name given to a subcommand of `npm run rehearse`. */
 
 /**
  * @param wanted a full name such as `webhead-1.us-east-1`. The region may be omitted if the rest is unique.

@@ -1,4 +1,7 @@
-/** Reads EC2 instances from moto, with their network interfaces, volumes and launch templates. */
+/**
+ * Reads EC2 instances from moto (the AWS API mock) for `npm run rehearse`, with their network interfaces, volumes and
+ * launch templates.
+ */
 
 import * as z from 'zod';
 import type { Moto } from '../../moto/moto.ts';

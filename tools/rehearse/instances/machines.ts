@@ -1,6 +1,7 @@
 /**
- * Runs one container per EC2 instance in moto. A single reconciliation loop applies all changes to instances,
- * interfaces and volumes, whether they come from an instance, an operator or Auto Scaling.
+ * Runs the instances of a rehearsal (the local emulation of AWS): one container per EC2 instance in moto (the AWS API
+ * mock). A single reconciliation loop applies all changes to instances, interfaces and volumes, whether they come from
+ * an instance, an operator or Auto Scaling.
  */
 
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -15,15 +16,18 @@ import { resolveInstanceName } from './instance-name.ts';
 import { createContainerFactory } from './prepare.ts';
 import { createVolumes } from './volumes.ts';
 
-/** Listing a region's instances costs moto about 20 ms of CPU time. */
+/** The pause between reconciliations. Listing a region's instances costs moto about 20 ms of CPU time. */
 const POLL_INTERVAL_MS = 500;
 const POLL_MS = 50;
-/** Covers the longest stop timeout, which is Cassandra's. */
+/** How long to wait for an instance to start or stop. It covers the longest stop timeout, which is Cassandra's. */
 const WAIT_TIMEOUT_MS = 120_000;
 /** Systemd uses about seven inotify instances per container, so the default of 128 is too low for twenty containers. */
 const INOTIFY_INSTANCES_MIN = 1024;
 const INOTIFY_FILE = '/proc/sys/fs/inotify/max_user_instances';
-/** On the sandbox's tmpfs. Anything that an instance writes outside its volumes is discarded with it. */
+/**
+ * The tmpfs directory for root file systems. Anything that an instance writes outside its volumes is discarded with the
+ * instance.
+ */
 const MEMORY_FOLDER = '/run/machines';
 
 interface MachinesOptions {

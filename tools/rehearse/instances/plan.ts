@@ -1,11 +1,14 @@
-/** Pure functions that compute the steps needed to make the local containers match moto's instances. */
+/**
+ * Pure functions that compute the steps to reconcile the containers of a rehearsal (the local emulation of AWS) with
+ * the EC2 instances in moto (the AWS API mock).
+ */
 
 import type { Link, TargetHealth } from '../world.ts';
 import type { Instance } from './instances.ts';
 
 const ROLE_TAG = 'picl-idp:role';
 const MACHINE_TAG = 'picl-idp:machine';
-/** Cassandra nodes are numbered across regions, so their names need no region suffix. */
+/** The role of Cassandra nodes. They are numbered across regions, so their names need no region suffix. */
 const NUMBERED_ACROSS_REGIONS = 'ring-node';
 
 /** The local state of an instance's container. */

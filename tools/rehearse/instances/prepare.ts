@@ -1,4 +1,7 @@
-/** Resolves a new instance's image layers, launch settings, memory size and DNS server. */
+/**
+ * Configures the container for a new instance in a rehearsal (the local emulation of AWS): its image layers, launch
+ * settings, memory size and DNS server.
+ */
 
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -13,7 +16,7 @@ interface PrepareOptions {
   readonly volumes: Volumes;
   /** Image directories by the SSM parameter that launch templates reference. */
   readonly images: ReadonlyMap<string, string>;
-  /** A tmpfs directory that disappears with the sandbox. */
+  /** A tmpfs directory that is discarded when the rehearsal exits. */
   readonly folder: string;
 }
 

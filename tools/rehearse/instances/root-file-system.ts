@@ -1,6 +1,6 @@
 /**
- * Builds an instance's overlay root file system from three layers: the image, a thin rehearsal layer that the product
- * is unaware of, and a writable layer.
+ * Builds an instance's overlay root file system in a rehearsal (the local emulation of AWS). It has three layers: the
+ * unmodified image, a thin layer of rehearsal-only settings, and a writable layer.
  */
 
 import { mkdir, readFile, symlink, writeFile } from 'node:fs/promises';
@@ -10,8 +10,8 @@ import { QUICK_START } from '../../../app/cassandra/node/configuration/java-argu
 import { command } from './command.ts';
 
 /**
- * The same JVM sizing as the test cluster. Java reads _JAVA_OPTIONS last, so it overrides the node's argument file,
- * which takes half of the instance's memory.
+ * Gives Cassandra the small JVM of the test cluster. Java reads _JAVA_OPTIONS last, so these options override the
+ * node's own settings, which would use half of the instance's memory.
  */
 const CASSANDRA_JAVA_OPTIONS = [
   ...[`-Xms${SMALL_SIZING.heapMiB}M`, `-Xmx${SMALL_SIZING.heapMiB}M`],
@@ -93,7 +93,7 @@ const LAYER_FILES: Readonly<Record<string, string>> = {
   // Units with a private /proc would otherwise see the host's memory.
   'etc/systemd/system/picl-idp-.service.d/rehearsal.conf':
     '[Service]\nBindReadOnlyPaths=/etc/rehearsal/meminfo:/proc/meminfo\n',
-  // The box passes this variable to its child processes, but not NODE_USE_SYSTEM_CA.
+  // The box (the single-host deployment) passes NODE_EXTRA_CA_CERTS to its child processes, but not NODE_USE_SYSTEM_CA.
   'etc/systemd/system/picl-idp-box.service.d/rehearsal.conf': `[Service]\nEnvironment=NODE_EXTRA_CA_CERTS=/${CA_FILE}\n`,
   'etc/systemd/system/picl-idp-cassandra.service.d/rehearsal.conf': `[Service]\nEnvironment="_JAVA_OPTIONS=${CASSANDRA_JAVA_OPTIONS}"\n`,
 };

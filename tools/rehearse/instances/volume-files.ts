@@ -1,4 +1,7 @@
-/** Stores EBS volumes and snapshots as sparse files. Volume files outlive instances and rehearsals. */
+/**
+ * Stores the EBS volumes and snapshots of a rehearsal (the local emulation of AWS) as sparse files. A volume's file
+ * outlives its instance, and a later rehearsal can reuse it.
+ */
 
 import { createCipheriv } from 'node:crypto';
 import { closeSync, existsSync, ftruncateSync, openSync, rmSync, writeSync } from 'node:fs';
@@ -29,7 +32,10 @@ export interface VolumeFiles {
   snapshot(snapshotId: string, of: { readonly volumeId: string; readonly region: string }): Promise<void>;
 }
 
-/** @param folder holds one file per volume. Files are named by tag, because moto assigns new IDs on every start. */
+/**
+ * @param folder holds one file per volume. Files are named by tag, because moto (the AWS API mock) assigns new volume
+ * IDs on every start.
+ */
 export function createVolumeFiles({ moto }: Pick<EmulatedAccount, 'moto'>, folder: string): VolumeFiles {
   const idOfFile = new Map<string, string>();
   const snapshots = join(folder, 'snapshots');
@@ -67,8 +73,10 @@ export function createVolumeFiles({ moto }: Pick<EmulatedAccount, 'moto'>, folde
 }
 
 /**
- * Creates a file that reads like a new encrypted EBS volume, with the same pseudorandom bytes in every run.
- * @param ranges where the random bytes go. By default only where an instance samples, so that the file stays sparse.
+ * Creates a file that reads like a new encrypted EBS volume, which returns random bytes. The bytes are the same in
+ * every run.
+ * @param ranges the byte ranges to fill. The default is the ranges that an instance samples at boot, so that the file
+ * stays sparse.
  */
 export function writeNewVolume(file: string, bytes: number, ranges = sampledRanges(bytes)): void {
   const keystream = createCipheriv('aes-128-ctr', Buffer.alloc(16), Buffer.alloc(16));

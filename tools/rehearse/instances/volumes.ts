@@ -1,4 +1,7 @@
-/** Attaches emulated EBS volumes to containers as loop devices. */
+/**
+ * Attaches EBS volumes in a rehearsal (the local emulation of AWS). Each volume is a file, which an instance's
+ * container sees as a loop device.
+ */
 
 import { type FileHandle, open } from 'node:fs/promises';
 import type { EmulatedAccount } from '../world.ts';
@@ -73,7 +76,7 @@ export function createVolumes(world: Pick<EmulatedAccount, 'moto'>, folder: stri
   };
 }
 
-/** An EBS volume's serial number is its id without the hyphen. */
+/** Returns the path of a volume's by-id symlink. An EBS volume's serial number is its ID without the hyphen. */
 function deviceLinkOf(volumeId: string): string {
   return `/dev/disk/by-id/nvme-Amazon_Elastic_Block_Store_${volumeId.replace('-', '')}`;
 }

@@ -1,4 +1,7 @@
-/** Reads load balancers, listeners and target groups from the deployed templates. */
+/**
+ * Reads load balancers, listeners and target groups from the templates deployed in a rehearsal (the local emulation of
+ * AWS).
+ */
 
 import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/assembly.ts';
 import type { CreatedResource, ResourceRegistry } from '../../trial/resource-registry.ts';

@@ -1,6 +1,6 @@
 /**
- * Generates the HAProxy configuration that emulates a load balancer. As on AWS, a request whose target fails is not
- * retried on another target.
+ * Generates the HAProxy configuration that emulates an ALB or NLB for `npm run rehearse`. As on AWS, a request whose
+ * target fails is not retried on another target.
  */
 
 import type { Action, HealthCheck, Listener, LoadBalancer, TargetGroup } from './declared.ts';
@@ -19,7 +19,7 @@ const CHECK_MS_MIN = 5000;
 const CONNECT_SECONDS = 10;
 /** The NLB's idle timeout. */
 const TCP_IDLE_SECONDS = 350;
-/** Far above a rehearsal's peak. Each connection uses memory. */
+/** The connection limit, which is far above a rehearsal's peak. Each connection uses memory. */
 const CONNECTIONS_MAX = 4000;
 /** An ALB accepts 64 KiB of headers. */
 const HEADER_BYTES_MAX = 65_536;
@@ -36,7 +36,7 @@ export interface Files {
   readonly state: string;
   /** The PEM file with a listener's certificate and key. */
   readonly certificate: (port: number) => string;
-  /** The raw HTTP response for an unreachable target. */
+  /** The file with the raw HTTP response for an unreachable target. */
   readonly unreached: string;
 }
 

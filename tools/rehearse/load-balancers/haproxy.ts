@@ -1,4 +1,4 @@
-/** Starts and stops an HAProxy child process. */
+/** Starts and stops an HAProxy child process, with which `npm run rehearse` emulates a load balancer. */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -53,6 +53,7 @@ export async function startHaproxy(
   };
   const deadline = Date.now() + START_TIMEOUT_MS;
   for (;;) {
+    // Check the PID, because the previous process may still be serving the socket during a reload.
     const response = await command(control, 'show info').catch(() => '');
     if (response.split('\n').includes(`Pid: ${server.pid}`)) return { pid: server.pid, stop };
     const state = await Promise.race([exited, wait(POLL_MS)]).catch(() => 'ended');

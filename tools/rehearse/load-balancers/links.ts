@@ -1,4 +1,6 @@
-/** Assigns VPC addresses to load balancers and other AWS-managed resources. */
+/**
+ * Assigns private IP addresses to load balancers and OpenSearch domains in a rehearsal (the local emulation of AWS).
+ */
 
 import { createHash } from 'node:crypto';
 import { asArray, asObject } from '../../../cli/assembly.ts';
@@ -53,6 +55,7 @@ function freeAddress(registry: ResourceRegistry, owner: CreatedResource, subnetI
   // The last address is the broadcast address.
   const choices = Array.from({ length: half - 1 }, (_, index) => addressAt(cidr, half + index));
   const taken = new Set(awsAddresses(registry).values());
+  // Replay the allocation for each earlier resource in the subnet, so that no two get the same address.
   for (const other of ownersIn(registry, subnetId, region)) {
     const first = hashIndex(other, choices.length);
     const address = [...choices.slice(first), ...choices.slice(0, first)].find(

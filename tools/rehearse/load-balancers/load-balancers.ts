@@ -1,5 +1,6 @@
 /**
- * Runs one HAProxy per load balancer in the templates, each in a network namespace with the load balancer's addresses.
+ * Runs the load balancers of a rehearsal (the local emulation of AWS). Each is an HAProxy process in a network
+ * namespace that has the load balancer's IP addresses.
  */
 
 import { join } from 'node:path';
@@ -13,11 +14,11 @@ import type { Timing } from './haproxy-config.ts';
 import { type RunningBalancer, startBalancer } from './proxy.ts';
 import type { RegisteredTarget, TargetsByGroup } from './target-tracker.ts';
 
-/** The sandbox has a private `/run`. */
+/** The directory for HAProxy's files. A rehearsal has a private `/run`, so nothing is left on the host. */
 const FOLDER = '/run/balancers';
 const POLL_INTERVAL_MS = 1000;
 
-/** Moto states that mean "registered". The proxy determines the actual health. */
+/** The states in which moto (the AWS API mock) reports a registered target. HAProxy determines the actual health. */
 const REGISTERED: readonly unknown[] = ['healthy', 'unhealthy', 'initial'];
 
 export interface LoadBalancersOptions extends Partial<Timing> {

@@ -1,4 +1,7 @@
-/** Emulates one load balancer with HAProxy, in the network namespace of the same name. */
+/**
+ * Emulates one load balancer with HAProxy for `npm run rehearse`. The process runs in the network namespace that is
+ * named after the load balancer.
+ */
 
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -40,6 +43,7 @@ export async function startBalancer(
   const tracker = createTargetTracker(files.control, timing);
   await mkdir(folder, { recursive: true });
   await writeFile(files.unreached, UNREACHABLE_RESPONSE);
+  // An empty server state file contains only its format version.
   await writeFile(files.state, '1\n');
   await writeCertificates(first, files, authority);
   let text = renderHaproxyConfig(first, files, timing);

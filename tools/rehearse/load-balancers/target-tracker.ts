@@ -1,5 +1,8 @@
 /**
- * Adds, drains and removes the targets of a running HAProxy through its runtime API, without disturbing other requests.
+ * Adds, drains and removes the targets of an HAProxy that emulates a load balancer for `npm run rehearse`. It uses the
+ * runtime API, so other requests are not disturbed.
+ * Each target is a server in two backends: the health-checked backend, and a fail-open backend that is used while no
+ * target is healthy.
  */
 
 import type { TargetHealth } from '../world.ts';

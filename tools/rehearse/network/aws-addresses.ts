@@ -1,4 +1,4 @@
-/** Assigns private addresses to interface endpoints and NAT gateways. */
+/** Assigns private IP addresses to interface endpoints and NAT gateways in a rehearsal (the local emulation of AWS). */
 
 import { asArray, asObject } from '../../../cli/assembly.ts';
 import { covers, prefixLength } from '../../../cli/topology/cidr.ts';
@@ -23,8 +23,8 @@ export function endpointAddresses(registry: ResourceRegistry): readonly Endpoint
 }
 
 /**
- * Returns the address of each endpoint and gateway in each of its subnets, keyed by `keyOf`. AWS picks any free
- * address. We allocate from the top of the subnet, because instances are allocated from the bottom.
+ * Returns the IP address of each endpoint and gateway in each of its subnets, keyed by resource ID and subnet ID. AWS
+ * picks any free address. We allocate from the top of the subnet, because instances are allocated from the bottom.
  * @throws RangeError if a subnet is full.
  */
 export function awsAddresses(registry: ResourceRegistry): ReadonlyMap<string, string> {

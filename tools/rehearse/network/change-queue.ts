@@ -1,6 +1,6 @@
 /**
- * Serializes network changes. Hosts that are added during another change are batched, so a whole region takes about a
- * second.
+ * Serializes changes to the network of a rehearsal (the local emulation of AWS). Hosts that are added while another
+ * change runs are batched, so adding all hosts of a region takes about a second.
  */
 
 import type { Link } from '../world.ts';

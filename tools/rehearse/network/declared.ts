@@ -1,4 +1,7 @@
-/** Reads each region's VPC from the deployed resources, with its subnets, routes and security groups. */
+/**
+ * Reads each region's VPC, with its subnets, routes and security groups, from the resources deployed in a rehearsal
+ * (the local emulation of AWS).
+ */
 
 import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/assembly.ts';
 import type { CreatedResource, ResourceRegistry } from '../../trial/resource-registry.ts';

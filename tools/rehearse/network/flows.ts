@@ -1,4 +1,7 @@
-/** Verifies that a running network allows the flows in `docs/flow-matrix.md` and blocks all others. */
+/**
+ * Verifies that the network of a rehearsal (the local emulation of AWS) allows the flows in `docs/flow-matrix.md` and
+ * blocks all others.
+ */
 
 import { spawn } from 'node:child_process';
 import { json } from 'node:stream/consumers';
@@ -12,7 +15,7 @@ import { readRegionNetworks } from './declared.ts';
 import { SANDBOX_NAMESPACE } from './namespaces.ts';
 
 const PROGRAM = fileURLToPath(new URL('connect.py', import.meta.url));
-/** Allows for a lost SYN, which is retransmitted after one second. */
+/** The connection timeout. It allows for a lost SYN, which is retransmitted after one second. */
 const SECONDS_MAX = 2.5;
 /** SSH and Cassandra's JMX port must never be reachable. */
 const FORBIDDEN_PORTS = [22, 7199];
@@ -31,10 +34,12 @@ export interface Attempt {
   readonly from: string;
   readonly to: string;
   readonly port: number;
-  /** The connecting host, followed by the source and destination addresses. */
+  /** The name of the connecting host. */
   readonly host: string;
+  /** The source IP address. */
   readonly source: string;
   readonly address: string;
+  /** Whether the flow matrix allows this connection. */
   readonly isMeant: boolean;
   readonly outcome: z.infer<typeof outcome>;
 }
@@ -42,7 +47,7 @@ export interface Attempt {
 /** An address that can be the source or destination of a connection. */
 interface Endpoint {
   readonly host: string;
-  /** Its identifiers in flows: security group IDs, or the name of a peer that is not a group. */
+  /** The names by which flows refer to this endpoint: security group IDs, or a label such as `S3`. */
   readonly names: readonly string[];
   readonly source: string | undefined;
   readonly address: string;

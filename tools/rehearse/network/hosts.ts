@@ -1,4 +1,7 @@
-/** Builds the commands that connect a host's network namespace to its region's router. */
+/**
+ * Builds the `ip` and `nft` commands that connect a host (an instance or load balancer) to its region's router in a
+ * rehearsal (the local emulation of AWS). Hosts and routers are network namespaces.
+ */
 
 import { prefixLength } from '../../../cli/topology/cidr.ts';
 import { addressAt } from './aws-addresses.ts';
@@ -70,9 +73,9 @@ export function setUpStep(host: string, links: readonly AttachedLink[], routes: 
 }
 
 /**
- * Returns a host's routes in the format of `changes`. The default route uses the first interface in a healthy zone,
- * because one host represents all zonal nodes of a load balancer. Source-based rules send each packet through the
- * interface that owns its address, since the router would otherwise drop it.
+ * Returns a host's routes and rules as input for `diffRoutes`. The default route uses the first interface in a healthy
+ * zone, because one host represents all zonal nodes of a load balancer. Source-based rules send each packet through the
+ * interface that owns its source IP address, since the router would otherwise drop it.
  */
 export function hostRoutes(links: readonly AttachedLink[], isLost: (subnet: Subnet) => boolean): readonly string[] {
   const own = links.filter(({ isSetUp }) => isSetUp);

@@ -1,6 +1,6 @@
 /**
- * Applies changes to network namespaces in batches, because `ip` and `nft` already run about forty times while a
- * rehearsal boots.
+ * Applies changes to the network namespaces of a rehearsal (the local emulation of AWS). Changes are batched to limit
+ * the number of processes: even so, `ip` and `nft` run about forty times during startup.
  */
 
 import { spawn } from 'node:child_process';
@@ -10,7 +10,7 @@ import { text } from 'node:stream/consumers';
 export const SANDBOX_NAMESPACE = '';
 
 export interface Step {
-  /** A namespace below /run/netns, or `ROOM`. */
+  /** A namespace below /run/netns, or `SANDBOX_NAMESPACE`. */
   readonly namespace: string;
   /** Lines for `ip -batch`. */
   readonly ip?: readonly string[];

@@ -1,6 +1,7 @@
 /**
- * Emulates the VPCs of all regions. Each VPC is a router namespace that applies the routes and security groups from the
- * templates. The namespace of this process acts as the internet and hosts the AWS endpoints.
+ * Emulates the VPCs of all regions for `npm run rehearse`. Each VPC is a network namespace that acts as a router, and
+ * applies the routes and security groups from the templates. The namespace of this process acts as the internet and
+ * hosts the AWS endpoints.
  */
 
 import type { ResourceRegistry } from '../../trial/resource-registry.ts';
@@ -66,12 +67,14 @@ class Regions {
   readonly #registry: ResourceRegistry;
   #networks: readonly RegionNetwork[] = [];
   readonly #relays = new Map<string, Relay & Peering>();
-  /** The routes and rules last applied to each namespace. See `changes`. */
+  /** The routes and rules last applied to each namespace, so that only differences are applied. */
   readonly #appliedRoutes = new Map<string, readonly string[]>();
   readonly #hosts = new Map<string, readonly AttachedLink[]>();
+  /** The regions and Availability Zones that are disconnected. */
   readonly #lost = new Set<string>();
   #isCut = false;
   #delayMs = INTER_REGION_DELAY_MS;
+  // A counter that gives each router device a unique name.
   #ports = 0;
 
   constructor(registry: ResourceRegistry) {
@@ -197,7 +200,10 @@ class Regions {
     await runSteps([{ namespace: SANDBOX_NAMESPACE, ip: names.map((name) => `netns del ${name}`) }]);
   }
 
-  /** Reloads the VPCs if an interface is unknown, because an instance can launch before its stack is complete. */
+  /**
+   * Reloads the VPCs if an interface has an unknown subnet or security group, because an instance can launch before its
+   * stack is complete.
+   */
   async #refreshIfUnknown(links: readonly Link[]): Promise<void> {
     const subnets = new Set(this.#networks.flatMap((network) => network.subnets.map(({ id }) => id)));
     const groups = new Set(this.#networks.flatMap(({ groupIds }) => groupIds));

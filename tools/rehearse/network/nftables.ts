@@ -1,6 +1,6 @@
 /**
- * Generates the nftables ruleset of a region's router: security groups, NAT, and redirects to the emulated AWS
- * services.
+ * Generates the nftables ruleset of a region's router in a rehearsal (the local emulation of AWS): security groups,
+ * NAT, and redirects to the emulated AWS services.
  */
 
 import { covers } from '../../../cli/topology/cidr.ts';
@@ -55,7 +55,10 @@ export function renderRuleset(state: RouterState): string {
   ].join('\n');
 }
 
-/** Adds or deletes an interface's security group memberships and public address mapping. */
+/**
+ * Adds or deletes an interface's security group memberships and public IP address. The `leaves_as` map translates
+ * private addresses to public ones (SNAT), and `is_at` does the reverse (DNAT).
+ */
 export function memberLines(verb: 'add' | 'delete', link: AttachedLink): readonly string[] {
   const { port, address, securityGroupIds, isPublic } = link;
   const element = (set: string, value: string) => `${verb} element ${TABLE} ${set} { ${value} }`;
@@ -128,7 +131,7 @@ function groupChains({ rules }: RegionNetwork): readonly string[] {
   ];
 }
 
-/** The Elastic IP addresses of the NAT gateways whose subnets are within the ranges. */
+/** Returns the Elastic IP addresses of the NAT gateways whose subnets are within the CIDR blocks. */
 function natAddressesIn({ subnets }: RegionNetwork, ranges: readonly string[]): readonly string[] {
   const within = subnets.filter((subnet) => ranges.some((range) => covers(range, subnet.range))).map(({ id }) => id);
   const addresses = subnets
@@ -156,6 +159,10 @@ function trafficText(protocol: string, fromPort: number, toPort: number): string
   return ` ${protocol} dport ${fromPort === toPort ? fromPort : `${fromPort}-${toPort}`}`;
 }
 
+/**
+ * Renders the filter chains. Router devices are named `link*` (hosts), `peer*` (other regions) and `wan` (the
+ * internet).
+ */
 function filterChains({ network, isCut }: RouterState): readonly string[] {
   const s3Subnets = network.subnets.filter(({ reachesS3 }) => reachesS3).map(({ range }) => range);
   const between = (direction: 'iifname' | 'oifname') => (isCut ? [`${direction} "peer*" drop`] : []);

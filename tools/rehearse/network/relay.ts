@@ -1,6 +1,6 @@
 /**
- * Emulates a VPC peering connection with a process that relays packets between two devices, one in each region's
- * router.
+ * Emulates a VPC peering connection for `npm run rehearse`. A child process relays packets, with a delay, between two
+ * TUN devices, one in each region's router.
  */
 
 import { spawn } from 'node:child_process';

@@ -1,4 +1,7 @@
-/** Generates the routes of a region's router for `ip -batch`. Each subnet gets the same route table as on AWS. */
+/**
+ * Generates the routes of a region's router in a rehearsal (the local emulation of AWS), for `ip -batch`. Each subnet
+ * gets the same route table as on AWS.
+ */
 
 import { INTERNET, publicAddressOf } from '../world.ts';
 import { addressAt } from './aws-addresses.ts';
@@ -23,7 +26,7 @@ export function routerAddress({ range }: Pick<RegionNetwork, 'range'>): string {
 }
 
 /**
- * Returns the router's routes and rules without the `add` verb. See `changes`.
+ * Returns the router's routes and rules without the `add` verb, which `diffRoutes` inserts.
  * @param links the router's device names by peering connection ID.
  */
 export function routerRoutes(network: RegionNetwork, links: ReadonlyMap<string, string>): readonly string[] {

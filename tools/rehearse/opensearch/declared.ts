@@ -1,4 +1,7 @@
-/** Reads the OpenSearch domain's network settings from the deployed templates. */
+/**
+ * Reads the OpenSearch domain's network settings from the templates deployed in a rehearsal (the local emulation of
+ * AWS).
+ */
 
 import { asArray, asObject } from '../../../cli/assembly.ts';
 import type { CreatedResource, ResourceRegistry } from '../../trial/resource-registry.ts';

@@ -1,4 +1,4 @@
-/** Emulates the OpenSearch Service domain with a real OpenSearch server behind a TLS proxy. */
+/** Emulates the OpenSearch Service domain for `npm run rehearse`, with a real OpenSearch server behind a TLS proxy. */
 
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { startHaproxy } from '../load-balancers/haproxy.ts';
 import type { EmulatedAccount, Network } from '../world.ts';
 import { searchLink } from './declared.ts';
 
-/** On the sandbox's private `/run`, so the indexed logs are discarded with the rehearsal. */
+/** The data directory. A rehearsal has a private `/run`, so the indexed logs are discarded when it exits. */
 const FOLDER = '/run/search';
 /** The request timeout of Amazon OpenSearch Service. */
 const RESPONSE_TIMEOUT_SECONDS = 300;

@@ -1,4 +1,7 @@
-/** Lists, launches and terminates the instances of an Auto Scaling group during an instance refresh. */
+/**
+ * Lists, launches and terminates the instances of an Auto Scaling group during an instance refresh in a rehearsal (the
+ * local emulation of AWS).
+ */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readGroups, startInNextSubnet } from '../instances/auto-scaling.ts';

@@ -1,4 +1,7 @@
-/** Pure functions that choose the next action of an instance refresh: launch, terminate, wait or finish. */
+/**
+ * Pure functions that choose the next action of an Auto Scaling instance refresh in a rehearsal (the local emulation of
+ * AWS): launch (`start`), terminate (`end`), wait or finish.
+ */
 
 export interface Member {
   readonly id: string;

@@ -1,6 +1,6 @@
 /**
- * Emulates the instance refresh that Auto Scaling runs when a deployment changes a group's launch template. Moto lacks
- * it.
+ * Emulates Auto Scaling instance refreshes for `npm run rehearse`, because moto (the AWS API mock) lacks them. A
+ * refresh replaces a group's instances when a deployment changes its launch template.
  */
 
 import { randomUUID } from 'node:crypto';

@@ -1,7 +1,7 @@
 /**
- * A fake Session Manager plugin that opens a shell or forwards a port on a rehearsal instance. It runs in the sandbox.
- * It takes the same arguments as the AWS plugin: the StartSession response (or the name of a variable that holds it),
- * region, operation, profile, StartSession request and endpoint.
+ * A fake Session Manager plugin that opens a shell or forwards a port on an instance in a rehearsal (the local
+ * emulation of AWS). It takes the same arguments as the AWS plugin: the StartSession response (or the name of a
+ * variable that holds it), region, operation, profile, StartSession request and endpoint.
  */
 
 import { spawn } from 'node:child_process';

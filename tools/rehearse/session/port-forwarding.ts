@@ -1,4 +1,4 @@
-/** The local side of SSM port forwarding. */
+/** The operator's side of SSM port forwarding in a rehearsal (the local emulation of AWS). */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Server } from 'node:net';

@@ -1,6 +1,6 @@
 /**
- * The instance side of SSM port forwarding. It runs in the instance's network namespace and pipes each connection to
- * the destination.
+ * The instance's side of SSM port forwarding in a rehearsal (the local emulation of AWS). It runs in the instance's
+ * network namespace, receives a listening socket from its parent, and pipes each connection to the destination.
  */
 
 import { Resolver } from 'node:dns/promises';

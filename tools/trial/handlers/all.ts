@@ -1,4 +1,4 @@
-/** The handlers of all resource types that a trial deployment supports. */
+/** The handlers of all CloudFormation resource types that a trial deployment (`npm run trial`) supports. */
 
 import { BUCKETS } from './buckets.ts';
 import { COMPUTE } from './compute.ts';

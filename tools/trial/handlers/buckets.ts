@@ -1,4 +1,7 @@
-/** Resource handlers for S3 buckets and bucket policies. */
+/**
+ * Handlers with which `npm run trial` emulates CloudFormation on moto (the AWS API mock). They create and read back S3
+ * buckets and bucket policies.
+ */
 
 import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
 import { documentText, type ReadCall, type ResourceHandlers, tagsOf } from './resource-handler.ts';

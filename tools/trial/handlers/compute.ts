@@ -1,4 +1,7 @@
-/** Resource handlers for launch templates, Auto Scaling groups, EBS volumes, IAM roles and instance profiles. */
+/**
+ * Handlers with which `npm run trial` emulates CloudFormation on moto (the AWS API mock). They create and read back
+ * launch templates, Auto Scaling groups, EBS volumes, IAM roles and instance profiles.
+ */
 
 import { asArray, asObject, type TemplateValue } from '../../../cli/assembly.ts';
 import { ec2Tags } from './network.ts';
@@ -49,6 +52,8 @@ export const COMPUTE: ResourceHandlers = {
         ...rest,
         AutoScalingGroupName: name,
         VPCZoneIdentifier: asArray(subnets).join(','),
+        // Start empty, so that `launchInstances` can choose each instance's subnet. The real minimum is set
+        // afterwards.
         MinSize: 0,
         Tags: tagsOf(context, tags).map((tag) => ({ PropagateAtLaunch: true, ...tag })),
       });

@@ -1,4 +1,7 @@
-/** Resource handlers for Route 53 hosted zones, records and health checks, and for ACM certificates. */
+/**
+ * Handlers with which `npm run trial` emulates CloudFormation on moto (the AWS API mock). They create and read back
+ * Route 53 hosted zones, records and health checks, and ACM certificates.
+ */
 
 import { asArray, asObject, type TemplateValue } from '../../../cli/assembly.ts';
 import { at, create, findInList, type ResourceHandlers, tagsOf } from './resource-handler.ts';

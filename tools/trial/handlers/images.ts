@@ -1,7 +1,7 @@
 /**
- * Resource handlers for Image Builder, which moto lacks. They validate parameters against the service model and check
- * that referenced resources exist. A bake immediately registers an empty AMI under the SSM parameter that launch
- * templates use.
+ * Handlers with which `npm run trial` emulates Image Builder resources, which moto (the AWS API mock) lacks. They
+ * validate parameters against the service model and check that referenced resources exist. An image build (a bake) only
+ * registers an empty AMI under the SSM parameter that launch templates use.
  */
 
 import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/assembly.ts';

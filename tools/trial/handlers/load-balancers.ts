@@ -1,4 +1,7 @@
-/** Resource handlers for load balancers, listeners, target groups and WAF. */
+/**
+ * Handlers with which `npm run trial` emulates CloudFormation on moto (the AWS API mock). They create and read back
+ * load balancers, listeners, target groups and WAF resources.
+ */
 
 import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
 import {

@@ -1,4 +1,7 @@
-/** Resource handlers for SNS, SQS and SES. */
+/**
+ * Handlers with which `npm run trial` emulates CloudFormation on moto (the AWS API mock). They create and read back
+ * SNS, SQS and SES resources.
+ */
 
 import { createHash } from 'node:crypto';
 import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';

@@ -1,4 +1,7 @@
-/** Resource handlers for VPCs, subnets, routes, gateways, peering, endpoints, network interfaces and flow logs. */
+/**
+ * Handlers with which `npm run trial` emulates CloudFormation on moto (the AWS API mock). They create and read back
+ * VPCs, subnets, routes, gateways, peering connections, endpoints, network interfaces and flow logs.
+ */
 
 import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
 import {
@@ -11,7 +14,10 @@ import {
   tagsOf,
 } from './resource-handler.ts';
 
-/** Converts tags to EC2's `TagSpecifications` format. */
+/**
+ * Converts tags to EC2's `TagSpecifications` format. Spread the result after the template's properties:
+ * `Tags: undefined` then erases the template's `Tags`, which the EC2 API does not accept.
+ */
 export function ec2Tags(context: ResourceContext, resourceType: string, { Tags: own }: Properties) {
   const tags = tagsOf(context, own);
   // EC2 rejects a tag specification without tags.

@@ -1,6 +1,6 @@
 /**
- * Resource handlers for operational services: CloudWatch, OpenSearch, Budgets, Scheduler, Systems Manager and AWS
- * Backup.
+ * Handlers with which `npm run trial` emulates CloudFormation on moto (the AWS API mock). They create and read back
+ * CloudWatch, OpenSearch, Budgets, Scheduler, Systems Manager and AWS Backup resources.
  */
 
 import { asArray, asObject, type Properties } from '../../../cli/assembly.ts';
@@ -166,6 +166,7 @@ export const OPERATION: ResourceHandlers = {
         made,
         declared,
       );
+      // The API returns the lock settings as top-level fields of the vault.
       return vault && { ...vault, LockConfiguration: vault };
     },
   },

@@ -1,4 +1,7 @@
-/** The interface for creating and reading back one resource type, and helpers for implementing it. */
+/**
+ * The interface through which `npm run trial` creates and reads back one CloudFormation resource type in moto (the AWS
+ * API mock), and helpers for implementing it.
+ */
 
 import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/assembly.ts';
 import type { ResourceRegistry } from '../resource-registry.ts';
@@ -41,13 +44,13 @@ export interface ResourceHandler {
    * types that moto lacks.
    */
   readonly read?: (query: ReadCall, made: CreateResult, declared: Properties) => Promise<Properties | undefined>;
-  /** Set if moto lacks the type and `make` emulates the effects that other resources need. */
+  /** Set if moto lacks the type and the handler emulates the effects that other resources need. */
   readonly modelled?: true;
   /** Property names, at any depth, that are compared only if moto returns them. */
   readonly writeOnly?: readonly string[];
   /**
-   * Lists the names in use. Needed where the create API overwrites an existing resource, which CloudFormation would
-   * reject.
+   * Lists the physical IDs of existing resources. Needed where the create API overwrites an existing resource, which
+   * CloudFormation would reject.
    */
   readonly taken?: (query: ReadCall) => Promise<readonly string[]>;
 }
@@ -55,7 +58,8 @@ export interface ResourceHandler {
 export type ResourceHandlers = Readonly<Record<string, ResourceHandler>>;
 
 /**
- * Calls a create operation. `answer` is the path to the resource in the response, and `id` is the name of its ID field.
+ * Calls an operation and extracts a resource from the response. The last argument gives the path to the resource in the
+ * response, and the name of its ID field.
  */
 export async function create(
   context: ResourceContext,
@@ -96,7 +100,7 @@ export function tagsOf(context: ResourceContext, own: TemplateValue | undefined)
   return [...given, ...context.tags.filter(({ Key: key }) => !given.some((one) => one.Key === key))];
 }
 
-/** Like `tagsOf`, for services that represent tags as a map. */
+/** Merges the stack's tags with a resource's tags, for services that represent tags as a map. */
 export function tagMap(context: ResourceContext, own: TemplateValue | undefined): Properties {
   return { ...Object.fromEntries(context.tags.map(({ Key: key, Value: value }) => [key, value])), ...asObject(own) };
 }

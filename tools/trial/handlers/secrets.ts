@@ -1,4 +1,7 @@
-/** Resource handlers for Secrets Manager secrets and KMS keys. */
+/**
+ * Handlers with which `npm run trial` emulates CloudFormation on moto (the AWS API mock). They create and read back
+ * Secrets Manager secrets and KMS keys.
+ */
 
 import { asObject } from '../../../cli/assembly.ts';
 import { create, documentText, type ResourceHandlers, readFromList, tagsOf } from './resource-handler.ts';

@@ -1,4 +1,7 @@
-/** Resource handlers for security groups and their standalone rules. */
+/**
+ * Handlers with which `npm run trial` emulates CloudFormation on moto (the AWS API mock). They create and read back
+ * security groups and their standalone rules.
+ */
 
 import { asArray, asObject, type Properties, type TemplateValue } from '../../../cli/assembly.ts';
 import { ec2Tags } from './network.ts';
