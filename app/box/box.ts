@@ -1,4 +1,7 @@
-/** Starts and supervises the box: all services on one host, as child processes that communicate over loopback. */
+/**
+ * Starts and supervises the box (the single-host deployment). Each service, also called a role, runs as a child
+ * process, and the services communicate over loopback.
+ */
 
 import { accessSync, constants, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -44,7 +47,7 @@ import { readStorageHistory, type StorageHistory } from './storage-history.ts';
 import { startPurging, watchRotations } from './storage-nodes.ts';
 
 const POLL_INTERVAL_MS = 100;
-/** Startup time per store after which the box logs an error. The box keeps waiting afterwards. */
+/** The startup time, for each kind of database, after which the box logs an error. The box keeps waiting afterwards. */
 const SLOW_START_MS = { sqlite: 60_000, cassandra: 180_000 } as const;
 const EXIT_FAILURE = 1;
 
@@ -76,7 +79,8 @@ export async function runBox({
     if (loginFile !== undefined) await readJsonSecret(`file:${loginFile}`, smtpLogin);
     checkTemporaryFolder();
     const data = await openDataFolder(config.BOX_DATA_FOLDER);
-    // Under sudo, the databases and logs that the services create must be usable by the next start without it.
+    // Under sudo, the services create their databases and logs as root. Give those files to the owner of the data
+    // folder, so that a later start without sudo can use them.
     const handOverNewFiles = trackNewFiles(config.BOX_DATA_FOLDER);
     process.once('exit', handOverNewFiles);
     const { keyring } = await readKeyring(data.secrets.sealingKeyring);
@@ -145,7 +149,10 @@ export async function runBox({
   }
 }
 
-/** The webhead creates a socket in the temporary folder, and would crash in a loop if it is not writable. */
+/**
+ * Checks that the temporary folder is writable. The webhead creates a socket there, and would otherwise crash in a
+ * loop.
+ */
 function checkTemporaryFolder(): void {
   try {
     accessSync(tmpdir(), constants.W_OK | constants.X_OK);
@@ -169,7 +176,8 @@ function requestedPorts(config: BoxConfig, before: StorageHistory): Record<keyof
   const cassandraPorts = { ringClients: 0, ringNodes: 0, ringManagement: 0, ringJmx: 0 };
   // Prefer the same token server port on every start, because browsers remember the URL.
   const next = Math.max(BOX_PORT, BOX_MAIL_PORT) + 1;
-  // A reverse proxy in front of all services is configured with fixed ports.
+  // With a production reverse proxy in front of all services, the port must not vary, because the proxy's configuration
+  // contains it.
   const isFixed = config.BOX_PRODUCTION && config.BOX_URL !== undefined;
   const tokenserver = BOX_TOKEN_PORT ?? (BOX_PORT === 0 ? 0 : isFixed ? next : { from: next });
   const own = { webhead: BOX_PORT, mailHttp: hasMailSink(config) ? BOX_MAIL_PORT : 0, tokenserver };
@@ -212,7 +220,7 @@ async function startAll(start: StartContext): Promise<BoxPlan> {
   const plan = planBox(config, { ports, data, release, ring, certificate, trustedFile });
   await followMove({ data, plan, log: output.log });
   const healthUrl = await startHealth(plan, start);
-  // A shutdown signal arrived during `followMove`.
+  // If a shutdown signal arrived during `followMove`, start nothing more and wait for the process to exit.
   if (shutdown.hasBegun()) return new Promise(() => undefined);
   for (const { name, settings: own, nodeFlags } of plan.roles) {
     const settings = name === 'webhead' ? { ...own, BOX_HEALTH_URL: healthUrl } : own;
@@ -238,7 +246,10 @@ async function startAll(start: StartContext): Promise<BoxPlan> {
   return plan;
 }
 
-/** @returns the URL from which the webhead fetches the health check results */
+/**
+ * Starts the internal health check server.
+ * @returns the URL from which the webhead fetches the results
+ */
 function startHealth(
   plan: BoxPlan,
   { config, data, keyring, ca, output, isStoragePortTaken }: StartContext,
@@ -247,7 +258,8 @@ function startHealth(
     ...(config.BOX_STORE === 'cassandra' ? [] : [data.sqliteFile]),
     ...(plan.storageUrl === undefined ? [] : [data.recordsFile]),
   ];
-  // In development, users are directed to the program that occupies the port.
+  // If another program has the storage port, a development box uses that program as its storage node. A production box
+  // has none.
   const lacksStorage = isStoragePortTaken && plan.storageNode === undefined;
   const checks = healthChecksOf({ plan, data, databases, keyring, ca, lacksStorage });
   return serveHealth(createHealth(checks, { log: output.log, now: Date.now }));

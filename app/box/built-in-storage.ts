@@ -1,4 +1,7 @@
-/** Determines whether the box runs its built-in Sync storage service, and the service's port, URL and quota. */
+/**
+ * Determines whether the box (the single-host deployment) runs its built-in Sync storage service, and the service's
+ * port, URL and quota.
+ */
 
 import { isNodeAddress } from '../domain/assignments/node-secrets.ts';
 import { localUrlHost } from '../platform/addresses.ts';
@@ -44,7 +47,10 @@ function isStorageEnabled(
   return !hasNodes && isNodeAddress(tokens);
 }
 
-/** The port is mandatory if the box already holds Sync data or BOX_STORAGE_URL is set. */
+/**
+ * Requires the default port if the box already holds Sync data or BOX_STORAGE_URL is set. Otherwise the port is used
+ * only if it is free.
+ */
 function productionPort({ BOX_STORAGE_URL: url }: BoxConfig, { hasRecords }: PreviousState): RequestedPort {
   return url !== undefined || hasRecords ? DEFAULT_STORAGE_PORT : { ifFree: DEFAULT_STORAGE_PORT };
 }
@@ -73,8 +79,8 @@ function loopbackPort(address: string): number | undefined {
 }
 
 /**
- * In development, treats the storage address as an external node if another program occupies its port. Users then keep
- * their node assignment and find their data again after the next start.
+ * In development, configures the program that occupies the storage port as an external storage node. Users then keep
+ * their node assignment, and find their data again once the box starts with the port free.
  * @param found the port allocated to the storage service, or 0 if none
  */
 export function withStorageNode(config: BoxConfig, requested: RequestedPort | undefined, found: number): BoxConfig {

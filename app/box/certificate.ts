@@ -1,4 +1,7 @@
-/** Creates the box's HTTPS certificate and the local CA certificate that users import into their browsers. */
+/**
+ * Creates the HTTPS certificate of a box (the single-host deployment), and the local CA certificate that users import
+ * into their browsers.
+ */
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';

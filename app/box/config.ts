@@ -1,4 +1,7 @@
-/** Configuration schema of the box. Each setting is available as a command-line option and an environment variable. */
+/**
+ * Configuration schema of the box (the single-host deployment). Each setting is available as a command-line option and
+ * an environment variable. Validation messages describe the allowed value.
+ */
 
 import { resolve } from 'node:path';
 import * as z from 'zod';
@@ -37,7 +40,7 @@ export interface BoxOption<Setting extends z.ZodType = z.ZodType> {
   readonly flags: string;
   readonly help: string;
   readonly setting: Setting;
-  /** Applies only to the command line. The setting is required when the box is configured by environment variables. */
+  /** The default on the command line. It does not apply to environment variables, where the setting is required. */
   readonly defaultValue?: string | false;
   /** Converts the option's argument to the value of the environment variable. */
   readonly parse?: (typed: string) => string;
@@ -217,7 +220,10 @@ export const BOX_SETTINGS = z
       report('BOX_LOADTEST', 'false unless BOX_LISTEN_HOST is a loopback address');
   });
 
-/** Like {@link createIssueReporter}, but reports an error in settings that were derived from BOX_URL once, under that name. */
+/**
+ * Like {@link createIssueReporter}, except for settings that were derived from BOX_URL. Their errors are reported under
+ * BOX_URL, without duplicates.
+ */
 function createUrlAwareReporter(payload: z.core.ParsePayload<BoxConfig>, value: BoxConfig): ReportIssue {
   const report = createIssueReporter(payload);
   const reported = new Set<string>();

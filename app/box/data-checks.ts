@@ -1,4 +1,7 @@
-/** Startup checks that the databases still exist and that the keyring decrypts the accounts. */
+/**
+ * Startup checks of a box (the single-host deployment). They verify that the accounts database and the Sync records
+ * database still exist, and that the keyring decrypts the accounts.
+ */
 
 import { randomBytes } from 'node:crypto';
 import { accessSync, constants, existsSync, statSync, writeFileSync } from 'node:fs';
@@ -16,18 +19,19 @@ import { RESTORE_FIX } from './folder-secrets.ts';
 
 /** Sample size for the keyring check. If no sampled account decrypts, all accounts are tried. */
 const SAMPLE_ACCOUNTS = 1000;
-/** A process of a box that was killed may still hold a lock. */
+/** SQLite's busy timeout. A process left over from a killed run may still hold a lock. */
 const BUSY_MS_MAX = 5000;
 const CHECK_CONTEXT = 'box:keyring-check';
 
 interface CheckOptions {
   readonly store: 'sqlite' | 'cassandra';
   readonly keyring: SealingKeyring;
-  /** False if an external storage server replaces the built-in service. */
+  /** Whether the Sync records database is in use. False if an external storage server replaces the built-in service. */
   readonly needsRecords: boolean;
 }
 
 /**
+ * Runs all checks on the data folder.
  * @returns warnings for the log.
  * @throws DataFolderInvalid that names the file and the fix; a file system error if a database is not writable.
  */
@@ -40,7 +44,7 @@ export async function checkData(data: DataFolder, options: CheckOptions): Promis
   if (hasContent(sqliteFile)) return checkKeyring(data, keyring);
   if (existsSync(data.ringFolder))
     return [`${sqliteFile} is new: the accounts in ${data.ringFolder} are only used with the store cassandra`];
-  // The box writes these only after the accounts database exists.
+  // These files are written only after the accounts database exists, so they show that the database was lost.
   const evidence = [`${sqliteFile}-wal`, data.operatorsFile].find(hasContent);
   if (evidence === undefined && !hasUsers(recordsFile)) return [];
   throw new DataFolderInvalid(
@@ -64,6 +68,7 @@ function checkAccess(database: string): void {
 
 function checkRecords(file: string): void {
   if (hasContent(file)) {
+    // Only checks that the database can be opened.
     query(file, () => undefined);
     return;
   }
@@ -92,14 +97,16 @@ function checkKeyring({ sqliteFile, secrets }: DataFolder, keyring: SealingKeyri
   const { opened, failed } = counts;
   if (failed === 0) return [];
   if (opened === 0) throw wrongKeyring(secrets.sealingKeyring, sqliteFile);
-  // An earlier release replaced a missing keyring silently, and accounts that were created since then work.
+  // Only warn if some accounts decrypt. An earlier release silently replaced a missing keyring, and the accounts
+  // created after that replacement still work.
   return [
     `${pathOf(secrets.sealingKeyring)} does not open ${failed} of ${opened + failed} checked accounts: they were encrypted with a key that it lacks, and cannot sign in`,
   ];
 }
 
 /**
- * Cassandra cannot be queried before it starts, so the check uses an encrypted canary value stored next to its data.
+ * Checks the keyring, the data and the secrets of Cassandra. Cassandra is not running yet, so the keyring is tested on
+ * an encrypted canary value stored next to the data.
  */
 async function checkCassandra(data: DataFolder, keyring: SealingKeyring): Promise<readonly string[]> {
   const { ringFolder, secrets, sqliteFile } = data;
@@ -129,7 +136,9 @@ function checkCassandraSecrets({ ringFolder, secretsFolder }: DataFolder): reado
   return existsSync(nodesCa) ? [] : [`${nodesCa} was missing, and a new one is created`];
 }
 
-/** Records which keyring encrypts the accounts in Cassandra. Call this once Cassandra is ready. */
+/**
+ * Writes the canary value that identifies the keyring of the accounts in Cassandra. Call this once Cassandra is ready.
+ */
 export async function expectKeyring({ ringFolder }: DataFolder, keyring: SealingKeyring): Promise<void> {
   const sealed = sealWithKeyring(Buffer.alloc(0), { keyring, context: CHECK_CONTEXT, random: randomBytes });
   await writeSecretFile(join(ringFolder, 'keyring-check'), sealed, { replace: true });
@@ -151,7 +160,10 @@ function opens(open: () => unknown): boolean {
   }
 }
 
-/** Reads a database. @returns undefined if it lacks the table, as after a first start that was interrupted */
+/**
+ * Opens a database read-only and calls `read` on it.
+ * @returns undefined if `table` does not exist, for example after an interrupted first start
+ */
 function query<Value>(file: string, read: (database: DatabaseSync) => Value, table = ''): Value | undefined {
   let database: DatabaseSync | undefined;
   try {

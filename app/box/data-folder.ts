@@ -1,4 +1,7 @@
-/** Opens and locks the box's data folder, which holds the databases and the secrets generated on the first start. */
+/**
+ * Opens and locks the data folder of a box (the single-host deployment). The folder holds the databases and the secrets
+ * generated on the first start.
+ */
 
 import { statSync } from 'node:fs';
 import { access, chmod, constants, mkdir, rm, stat } from 'node:fs/promises';
@@ -34,7 +37,7 @@ export class DataFolderRefused extends Error {
   override readonly name = 'DataFolderRefused';
 }
 
-/** The folder cannot be used until the operator changes something: a restart does not help. */
+/** The folder cannot be used until the operator fixes it. A restart does not help. */
 export class DataFolderInvalid extends DataFolderRefused {}
 
 export interface OpenedDataFolder extends DataFolder {
@@ -43,8 +46,9 @@ export interface OpenedDataFolder extends DataFolder {
 }
 
 /**
- * Locks the folder, and creates the missing secrets on which no data depends. Existing files are never overwritten.
- * @throws DataFolderRefused, SecretUnavailable, and errors of the file system
+ * Locks the folder and creates missing secrets, unless stored data depends on them. Existing files are never
+ * overwritten.
+ * @throws DataFolderRefused, SecretUnavailable, and file system errors
  */
 export async function openDataFolder(folder: string): Promise<OpenedDataFolder> {
   const secretsFolder = join(folder, 'secrets');
@@ -77,7 +81,10 @@ export async function openDataFolder(folder: string): Promise<OpenedDataFolder> 
   }
 }
 
-/** Before the first start, a mounted database is an empty file, and a linked one has no target yet. */
+/**
+ * Whether the path is a directory or a non-empty file. Existence is not enough: before the first start, a database may
+ * be a bind-mounted empty file or a dangling symlink.
+ */
 function holdsData(path: string): boolean {
   const stats = statSync(path, { throwIfNoEntry: false });
   return stats !== undefined && (stats.isDirectory() || stats.size > 0);
@@ -92,18 +99,19 @@ export async function makePrivate(folder: string): Promise<void> {
   const isNew = (await mkdir(folder, { recursive: true, mode: 0o700 })) !== undefined;
   if (isNew) handOver(folder, ownerOfFolder(dirname(folder)));
   const { uid, mode } = await stat(folder);
-  // Root must not lock out the group through which the service's user reaches a volume.
+  // Keep the mode of a root-owned, group-writable volume, because the service's user accesses it through the group.
   const isGroupVolume = uid === 0 && (mode & 0o022) === 0o020;
   if (uid !== process.geteuid?.() || isGroupVolume || (mode & 0o777) === 0o700) return;
   await chmod(folder, 0o700).catch((error: NodeJS.ErrnoException) => {
-    // Read-only mounts, and file systems without Unix modes.
+    // Ignore read-only mounts and file systems without Unix modes.
     if (!['EROFS', 'EPERM', 'ENOTSUP'].includes(error.code ?? '')) throw error;
   });
 }
 
 async function lockFolder(folder: string): Promise<() => void> {
   const lockFile = join(folder, 'box.writer');
-  // SQLite reports every failure to open a file with the same message, and opens one without write access read-only.
+  // Check permissions first. SQLite gives the same message for every failure to open a file, and silently opens an
+  // unwritable file as read-only.
   await access(folder, constants.R_OK | constants.W_OK | constants.X_OK);
   if (isPresent(lockFile)) await access(lockFile, constants.R_OK | constants.W_OK);
   try {
@@ -148,7 +156,7 @@ export async function writeOperatorsFile(
 /**
  * Ensures that the box's storage node has a shared secret with the token server.
  * @param isOwn whether the node is the built-in storage service. After a restore, that service gets a new secret for
- * each of its past addresses, because the restored secrets may have been revoked.
+ * each of its past URLs (`addresses`), because the restored secrets may have been revoked.
  */
 export async function ensureStorageNodeSecret(
   { secrets, secretsFolder }: DataFolder,

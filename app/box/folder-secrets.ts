@@ -1,4 +1,7 @@
-/** Validates the secrets in a data folder, and regenerates missing ones unless stored data depends on them. */
+/**
+ * Validates the secrets in the data folder of a box (the single-host deployment). Missing secrets are regenerated
+ * unless stored data depends on them.
+ */
 
 import { lstatSync } from 'node:fs';
 import { chmod, stat } from 'node:fs/promises';
@@ -21,11 +24,15 @@ interface FolderSecret {
   readonly neededFor?: string;
 }
 
+/** A secret that authenticates calls from one service to another. */
 function pairSecret(name: string): FolderSecret {
   return { file: `${name}.json`, create: () => createPairSecrets(name), read: readPairSecrets };
 }
 
-/** New signing keys invalidate certificates and access tokens, which clients renew by themselves. */
+/**
+ * A set of signing keys. Regenerating it is safe: clients automatically renew the certificates and access tokens that
+ * become invalid.
+ */
 function keySet(file: string): FolderSecret {
   return { file, create: () => createKeySet(Date.now()), read: (reference) => readJsonSecret(reference, keySetSchema) };
 }
@@ -52,12 +59,13 @@ const SECRETS = {
   tokenKeySet: keySet('token-key-set.json'),
 } as const satisfies Record<string, FolderSecret>;
 
-/** References to the secrets, for the settings of the roles. */
+/** The `file:` reference to each secret, for use in the services' settings. */
 export type SecretReferences = Readonly<Record<keyof typeof SECRETS, string>>;
 
 /**
- * Validates the secrets in a folder, and creates the missing ones if that is safe. Nothing is created unless all others are usable.
- * @param dataPath a database that an earlier start has left; undefined at the first start.
+ * Validates the secrets in a folder, and creates missing secrets if that is safe. Nothing is created if any secret has
+ * a problem.
+ * @param dataPath the path of an existing database, or undefined on the first start.
  * @returns the references, and the paths of the files that were created.
  * @throws SecretUnavailable that names every unusable file and the fix.
  */
@@ -94,18 +102,22 @@ async function problemsOf(
     return [];
   } catch (error) {
     if (!(error instanceof SecretUnavailable)) throw error;
-    // An error with a cause is about access to the file, and has its own fix.
+    // An error with a `cause` is a file access error, and its message already includes the fix.
     if (error.cause !== undefined) return [error.message];
     const fix = hasData && neededFor !== undefined ? RESTORE_FIX : 'Delete it, and the next start creates a new one';
     return [`${error.message}. ${fix}`];
   }
 }
 
-/** Creates a secret at its first use. @returns the reference to it. */
+/**
+ * Creates the secret file if it does not exist.
+ * @returns the `file:` reference to the secret.
+ */
 export async function readOrCreateSecret(path: string, create: () => unknown): Promise<string> {
   if (!isPresent(path)) await writeSecretFile(path, JSON.stringify(await create()), { replace: false });
   const stats = await stat(path).catch(() => undefined);
-  // A copied file may be open to all users. If it cannot be changed, reading it fails with the reason.
+  // A copied file may be world-readable. A failed chmod is ignored here, because reading the secret reports the wrong
+  // mode.
   if (stats?.isFile() === true && !isSecretMode(stats.mode))
     await chmod(path, stats.mode & 0o700).catch(() => undefined);
   return `file:${path}`;

@@ -1,4 +1,4 @@
-/** The box's health checks, which cover everything that users need to sign in and sync. */
+/** Health checks of a box (the single-host deployment). They cover everything that users need to sign in and sync. */
 
 import { access, constants, rm, statfs, writeFile } from 'node:fs/promises';
 import { type ClientRequest, get, type IncomingMessage } from 'node:http';
@@ -13,12 +13,21 @@ import type { HealthChecks } from './health.ts';
 import type { BoxPlan, Role } from './roles.ts';
 
 const MIB = 2 ** 20;
-/** Enough free space for a few maximum-size uploads. Small writes can still succeed when those fail. */
+/**
+ * The minimum free disk space, enough for a few maximum-size uploads. A small test write alone could succeed while
+ * uploads fail.
+ */
 const FREE_BYTES_MIN = 16 * MIB;
 const PROBE_BYTES = 4096;
-/** Shorter than the overall check timeout, so that the log shows the real cause. */
+/**
+ * The timeout of one HTTP request. It is shorter than the timeout of the whole check, so that the log shows the real
+ * cause.
+ */
 const REQUEST_MS_MAX = 2500;
-/** The webhead reports its own health, and users do not depend on the mail sink. */
+/**
+ * The name of each service's check. The webhead has none because it reports its own health, and the mail sink has none
+ * because users do not depend on it.
+ */
 const CHECK_OF_ROLE: Partial<Record<Role['name'], string>> = {
   keysigner: 'keysigner',
   dbwriter: 'dbwriter',
@@ -33,9 +42,9 @@ interface HealthCheckOptions {
   readonly databases: readonly string[];
   /** The keyring that decrypted the accounts at startup. */
   readonly keyring: SealingKeyring;
-  /** The PEM of the box's own CA, with `--https`. */
+  /** The box's local CA certificate as PEM. Set only with `--https`. */
   readonly ca: string | undefined;
-  /** Whether users have no storage, because another program had the port of the storage service. */
+  /** Whether the storage service could not start because its port was in use, which leaves users without storage. */
   readonly lacksStorage: boolean;
 }
 
@@ -68,19 +77,22 @@ async function checkDisk(folder: string, databases: readonly string[]): Promise<
   };
   // A database may be a link or a mount on another disk.
   for (const path of [folder, ...databases]) {
-    // The test write and the check of the databases report a missing path.
+    // Ignore a missing path here. The test write below or `checkDatabases` reports it.
     const space = await statfs(path).catch(() => undefined);
     // Some FUSE file systems report no sizes.
     if (space !== undefined && space.blocks > 0 && space.bavail * space.bsize < FREE_BYTES_MIN)
       throw new Error(`the disk of ${path} has less than ${FREE_BYTES_MIN / MIB} MiB free; free some space`);
   }
-  // A quota, a lack of inodes and a read-only remount do not show in the free space.
+  // Write a test file, because free space does not reveal an exceeded quota, a lack of inodes or a read-only remount.
   await rm(probe, { force: true }).catch(fail);
   await writeFile(probe, Buffer.alloc(PROBE_BYTES), { flag: 'wx', flush: true }).catch(fail);
   await rm(probe).catch(fail);
 }
 
-/** A service keeps writing to a deleted file, and loses all of it when it restarts. */
+/**
+ * Checks that the database files are still accessible. A service would keep writing to a deleted file, and lose that
+ * data on restart.
+ */
 async function checkDatabases(files: readonly string[]): Promise<void> {
   for (const file of files)
     await access(file, constants.R_OK | constants.W_OK).catch((error: unknown) => {
@@ -88,7 +100,7 @@ async function checkDatabases(files: readonly string[]): Promise<void> {
     });
 }
 
-/** The dbwriter reads the file again whenever it restarts. */
+/** Checks that the keyring file still has all its keys, because the dbwriter reloads the file whenever it restarts. */
 async function checkKeyring(reference: string, atStart: SealingKeyring): Promise<void> {
   const id = missingKeyId((await readKeyring(reference)).keyring, atStart);
   if (id !== undefined)
@@ -112,8 +124,9 @@ async function checkPublicUrl(publicUrl: string, ca: string | undefined): Promis
 }
 
 /**
- * Sends a GET request on a new connection, and closes it after the headers: an open one would delay the stop of a service.
- * @param ca a CA to trust besides the public ones and those of NODE_EXTRA_CA_CERTS, in PEM
+ * Sends a GET request on a new connection. The connection is closed once the headers arrive, so that it cannot delay a
+ * service's shutdown.
+ * @param ca a PEM certificate to trust in addition to the public CAs and NODE_EXTRA_CA_CERTS
  */
 export function request(url: string, ca: string | undefined): Promise<IncomingMessage> {
   return new Promise((resolve, reject) => {
@@ -130,7 +143,10 @@ export function request(url: string, ca: string | undefined): Promise<IncomingMe
 
 const contexts = new Map<string | undefined, SecureContext>();
 
-/** Explicit, since the services do not inherit variables such as NODE_USE_SYSTEM_CA. Parsing the public CAs is slow, so it is done once. */
+/**
+ * Returns TLS options that trust the same CAs as the services. This process's defaults may differ, because the services
+ * do not inherit variables such as NODE_USE_SYSTEM_CA. The context is cached, because parsing the public CAs is slow.
+ */
 function trustOf(ca: string | undefined): { readonly secureContext: SecureContext; readonly rejectUnauthorized: true } {
   const cas = () => [...getCACertificates('bundled'), ...getCACertificates('extra'), ...(ca === undefined ? [] : [ca])];
   const secureContext = contexts.get(ca) ?? createSecureContext({ ca: cas() });

@@ -1,4 +1,7 @@
-/** Runs the health checks of the whole box on request, and gives the result to the webhead, which adds it to `/__heartbeat__`. */
+/**
+ * Runs the health checks of a box (the single-host deployment) on demand. The webhead fetches the results over loopback
+ * and includes them in `/__heartbeat__`.
+ */
 
 import { once as nextEvent } from 'node:events';
 import { createServer } from 'node:http';
@@ -7,14 +10,17 @@ import { cachedCall, singleFlight } from '../platform/bounded-calls.ts';
 import type { Log } from '../platform/log.ts';
 import { LOOPBACK } from './listening.ts';
 
-/** All callers within this time share one run of the checks. */
+/** How long the results are cached. */
 const CACHE_MS = 2000;
-/** Less than the time that the webhead waits for the result. */
+/** The timeout of one check. It is shorter than the webhead's timeout for fetching the results. */
 const CHECK_MS_MAX = 3000;
 /** A check that keeps failing for the same reason is logged again after this time. */
 const LOG_EVERY_MS = 60_000;
 
-/** Checks by public name. A failing check throws an error, whose message is only logged. */
+/**
+ * The checks, by name. A check fails by throwing. Its name is shown publicly, but its error message goes only to the
+ * log.
+ */
 export type HealthChecks = ReadonlyMap<string, () => Promise<void>>;
 
 /** @returns a function that resolves to the names of the failing checks */

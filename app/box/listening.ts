@@ -1,4 +1,4 @@
-/** Defaults for the box's listen address and its number of trusted reverse proxies. */
+/** Defaults for the listen address and the number of trusted reverse proxies of a box (the single-host deployment). */
 
 import type { BoxConfig } from './config.ts';
 

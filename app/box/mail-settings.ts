@@ -1,4 +1,6 @@
-/** Builds the box's email settings for SES, an SMTP server or the development mail sink. */
+/**
+ * Builds the email settings of a box (the single-host deployment) for SES, an SMTP server or the development mail sink.
+ */
 
 import { isLoopback } from '../platform/addresses.ts';
 import type { BoxConfig } from './config.ts';

@@ -1,4 +1,4 @@
-/** Entry point of the box. */
+/** Entry point of the box (the single-host deployment). */
 
 import { runBox } from './box.ts';
 

@@ -1,7 +1,9 @@
 /**
- * Migrates users, the storage node, its settings and its secrets when the box's URL changes. It runs before any service
- * starts. Each step is idempotent and the former addresses are deleted last, so the next start completes an interrupted
- * move, even under yet another URL.
+ * Keeps Sync data reachable when the URL of a box (the single-host deployment) changes. Sync user ids contain the host
+ * name, and a storage node is identified by its URL, so this "move" migrates the users and the built-in node with its
+ * settings and secrets.
+ * The move runs before any service starts. Each step is idempotent and the former URLs are deleted last, so the next
+ * start completes an interrupted move, even if the URL has changed again.
  */
 
 import { DatabaseSync } from 'node:sqlite';
@@ -20,11 +22,16 @@ import { type DataFolder, DataFolderRefused } from './data-folder.ts';
 import type { BoxPlan } from './roles.ts';
 import { hasUsersToMove, readActivity, readOwnAddresses } from './storage-history.ts';
 
-/** The only other issuer that a box trusts, with `--loadtest`. */
+/**
+ * Issuers whose users are not migrated. The load-test issuer (`--loadtest`) is the only external issuer that a box
+ * trusts.
+ */
 const FOREIGN_HOSTS = ['loadtest.local'];
-/** The default node capacity in development. It does not count as an operator's setting. */
+/** The default node capacity in development. The operator did not choose it, so a move to production replaces it. */
 const DEVELOPMENT_CAPACITY = 1_000_000;
-/** Opening the store may include a migration, or wait for the dbwriter of a box that was killed. */
+/**
+ * Attempts to reach the store. It may be migrating its schema, or be locked by a dbwriter left over from a killed run.
+ */
 const OPEN_ATTEMPTS_MAX = 60;
 const OPEN_EVERY_MS = 500;
 const BUSY_MS_MAX = 5000;
@@ -38,7 +45,11 @@ interface MoveOptions {
   readonly log: Log;
 }
 
-/** @throws DataFolderRefused when the move cannot be completed: the services must not start then, since users would get empty storage */
+/**
+ * Performs the move if the URL has changed.
+ * @throws DataFolderRefused if the move fails. The services must not start in that case, because users would get empty
+ * storage.
+ */
 export async function followMove(options: MoveOptions): Promise<void> {
   const { data, plan, log } = options;
   const host = new URL(plan.publicUrl).host;
@@ -52,7 +63,7 @@ export async function followMove(options: MoveOptions): Promise<void> {
     store = await openStoreOf(dbwriter, { host, log });
     const capacity = dbwriter['DBWRITER_STORAGE_NODE_CAPACITY'];
     if (hasNodeMoved) await moveOwnNode(store, { ...options, node, capacity: capacity ? Number(capacity) : undefined });
-    // If the storage service is disabled, its node keeps its address.
+    // Read the URLs from the database, because a disabled storage service is not moved and keeps its old URL.
     const own = readOwnAddresses(data.recordsFile);
     const activityOf = (user: { uid: number; node: string }) =>
       own.includes(user.node) ? readActivity(data.recordsFile, user.uid) : undefined;
@@ -72,12 +83,12 @@ function reasonOf(error: unknown): string {
   return error.cause === undefined ? error.message : `${error.message}: ${reasonOf(error.cause)}`;
 }
 
-/** Opens the store as the dbwriter will. */
+/** Opens the account store with the dbwriter's settings, and waits until it responds. */
 async function openStoreOf(
   dbwriter: Readonly<Record<string, string>>,
   { host, log }: { readonly host: string; readonly log: Log },
 ): Promise<Store> {
-  // Loaded only when there may be a move.
+  // Imported lazily, because most starts need no move.
   const { readDbwriterConfig } = await import('../services/dbwriter/config.ts');
   const { openStore } = await import('../storage/open.ts');
   const config = readDbwriterConfig(dbwriter);
@@ -122,6 +133,8 @@ async function moveOwnNode(store: Store, { data, node, capacity, log }: OwnNodeM
   const merged = await moveNode(store, { to: node, addresses, capacityOf });
   forgetOtherAddresses(records, node);
   log.info({ node }, `moved the storage node from ${addresses.filter((one) => one !== node).join(' and ')}`);
+  // If several node records were merged, the settings of the last record apply. Warn about settings that were
+  // dropped.
   const applied = merged.at(-1);
   const textOf = (one: NodeRecord) =>
     `capacity ${one.capacity}, ${one.closed ? 'closed' : 'open'}${one.down ? ', down' : ''}`;

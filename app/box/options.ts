@@ -1,4 +1,7 @@
-/** Parses the box's command line. Each option maps to a setting and is validated by that setting's schema. */
+/**
+ * Parses the command line of the box (the single-host deployment). Each option maps to a setting and is validated by
+ * that setting's schema.
+ */
 
 import { Command, Option } from 'commander';
 import { ConfigError, type Environment } from '../platform/config.ts';
@@ -42,7 +45,10 @@ export function readBox({ parameters, environment }: StartRequest, command = 'np
   }
 }
 
-/** Whether the configuration comes from environment variables. Any command-line option disables all of them. */
+/**
+ * Whether the configuration comes from environment variables. The variables are ignored if any command-line option is
+ * given.
+ */
 export function usesVariables({ parameters, environment }: StartRequest): boolean {
   return parameters.length === 0 && Object.keys(environment).some((name) => name.startsWith('BOX_'));
 }
@@ -64,7 +70,7 @@ function readOptions(parameters: readonly string[], name: string): Environment {
   const typed = command
     .addHelpText('after', '\nWithout options, the same settings are read from BOX_* environment variables.')
     .showHelpAfterError()
-    // Commander exits with 1, after which a supervisor would restart the box for ever.
+    // Commander's default exit code is 1, which would make a supervisor restart the box forever.
     .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? 0 : EXIT_USAGE))
     .parse(parameters, { from: 'user' })
     .opts<Readonly<Record<string, string | boolean>>>();

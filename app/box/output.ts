@@ -1,6 +1,7 @@
 /**
- * Log and console output of the box. Logs go to systemd's logs directory if there is one. Otherwise they go to the data
- * folder and to stderr, pretty-printed on a terminal and as JSON lines elsewhere. Service URLs go to stdout.
+ * Log and console output of the box (the single-host deployment). Logs go to systemd's logs directory if there is one.
+ * Otherwise they go to the data folder and to stderr, pretty-printed on a terminal and as JSON lines elsewhere. Service
+ * URLs go to stdout.
  */
 
 import { join } from 'node:path';
@@ -77,7 +78,7 @@ export function printReady(
     process.stdout.write(`firefox ${preferences.join(' ')}\ntokens ${tokensUrl}\n`);
   }
   if (storageUrl !== undefined) process.stdout.write(`storage ${storageUrl}\n`);
-  // These steps are the same on every operating system.
+  // The Firefox menu path in this message is the same on every operating system.
   if (authorityFile !== undefined)
     process.stdout.write(`trust ${authorityFile} (Firefox: Settings, View Certificates, Authorities, Import)\n`);
   const urls = [publicUrl, ...(mailUrl === undefined ? [] : [mailUrl])].join(' ');

@@ -5,7 +5,7 @@ import { createServer, type Server } from 'node:net';
 import { setTimeout as wait } from 'node:timers/promises';
 import { LOOPBACK } from './listening.ts';
 
-/** How long to wait for a busy port. The child processes of a killed box take a moment to exit. */
+/** How long to wait for a busy port. Child processes left over from a killed run take a moment to exit. */
 const BUSY_PORT_TIMEOUT_MS = 2000;
 const RETRY_INTERVAL_MS = 50;
 const PORTS_END = 65_536;
@@ -30,10 +30,13 @@ export class PortTaken extends Error {
 export type RequestedPort = number | { readonly from: number } | { readonly ifFree: number };
 
 const NEXT_PORTS_MAX = 50;
-/** Below the ephemeral range, from which the kernel could give a port to another socket before our process binds it. */
+/**
+ * The range for random ports. It lies below the ephemeral range, so the kernel cannot assign a chosen port to another
+ * socket before our process binds it.
+ */
 const FREE_PORTS_START = 20_000;
 const FREE_PORTS_END = 28_000;
-/** Longer than a process takes to start. */
+/** How long a random port stays reserved. This is longer than a process takes to start. */
 const RESERVED_MS = 120_000;
 
 /**

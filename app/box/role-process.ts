@@ -1,4 +1,7 @@
-/** Forks one of the release's programs as a child process of the box. */
+/**
+ * Forks a role (one service, such as the webhead) or another bundled program as a child process of the box (the
+ * single-host deployment).
+ */
 
 import { type ChildProcess, fork } from 'node:child_process';
 import type { Readable } from 'node:stream';

@@ -1,4 +1,7 @@
-/** Derives each role's environment variables from the box's configuration. Only non-default values are set. */
+/**
+ * Derives the environment variables of each role (service) from the configuration of the box (the single-host
+ * deployment). Only non-default values are set.
+ */
 
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
@@ -16,14 +19,15 @@ import type { BoxPorts } from './ports.ts';
 
 /** Initial user capacity of the storage service in production. Change it with `picl-idp nodes update`. */
 const STORAGE_USERS_MAX = 100;
-/** Ensures that clients get an error within two seconds if a downstream service hangs. */
+/** The timeout of calls between services. Clients get an error within two seconds if a downstream service hangs. */
 const CALL_TIMEOUT_MS = 1700;
-/** The first LWTs after Cassandra starts take several seconds. */
+/** The same timeout with Cassandra, where the first LWTs after startup take several seconds. */
 const CASSANDRA_CALL_TIMEOUT_MS = 10_000;
 
 /**
- * Small heaps trade more frequent GC for lower memory use. `--optimize-for-size` costs a third more CPU time, so only
- * low-traffic processes use it. The keysigner retains little and uses Node's defaults.
+ * Node flags for each role. Small heaps trade more frequent GC for lower memory use. `--optimize-for-size` costs a
+ * third more CPU time, so only low-traffic processes use it. The keysigner needs little memory and uses Node's
+ * defaults.
  */
 const NODE_FLAGS: Readonly<Record<Role['name'], readonly string[]>> = {
   'mail-sink': ['--optimize-for-size', '--max-semi-space-size=1'],
@@ -212,7 +216,7 @@ function storeSettings(
     [`${role}_CASSANDRA_PORT`]: ring.port,
     [`${role}_CASSANDRA_DATA_CENTRE`]: ring.dataCentre,
     [`${role}_CASSANDRA_ROLE_SECRET`]: ring.roleSecrets[role],
-    // All local clients share one IP address.
+    // Raise this per-IP limit, because all local clients share one IP address.
     [`${role}_CASSANDRA_CONFIRMATIONS_PER_ADDRESS_MAX`]: 10_000,
   };
 }

@@ -1,4 +1,4 @@
-/** Writes the box's local log files and deletes old ones by age and total size. */
+/** Writes the log files of a box (the single-host deployment), and deletes old files by age and total size. */
 
 import { mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';

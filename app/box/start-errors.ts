@@ -1,4 +1,4 @@
-/** Turns an error that prevents a start into a message and an exit code. */
+/** Maps a startup error of the box (the single-host deployment) to a message and an exit code. */
 
 import { ConfigError } from '../platform/config.ts';
 import { describeFileError, isFileError, isTemporaryFileError } from '../platform/file-errors.ts';
@@ -19,7 +19,7 @@ interface StartFailure {
 /** @returns undefined for an unexpected error, which needs its stack trace */
 export function startFailureOf(error: unknown): StartFailure | undefined {
   if (isFileError(error)) {
-    // A file is written under a temporary name first.
+    // Files are first written under a temporary name. Remove that suffix, so that the message shows the final path.
     const path = error.path.replace(/\.[0-9a-f]+\.new$/, '');
     const exitCode = isTemporaryFileError(error) ? EXIT_TEMPORARY : EXIT_CONFIG;
     return { message: `${path} cannot be used: ${describeFileError(error, path)}`, exitCode };
@@ -33,7 +33,8 @@ function exitCodeOf(error: unknown): number | undefined {
   if (error instanceof OptionsRefused) return EXIT_USAGE;
   if (error instanceof SecretUnavailable || error instanceof DataFolderInvalid)
     return isTemporaryFileError(error.cause) ? EXIT_TEMPORARY : EXIT_CONFIG;
-  // A port may be released, and an address may be assigned late in the boot.
+  // Only a permission error is permanent. A busy port may be released, and an IP address may be assigned later during
+  // boot.
   if (error instanceof PortTaken)
     return (error.cause as NodeJS.ErrnoException).code === 'EACCES' ? EXIT_CONFIG : EXIT_TEMPORARY;
   return error instanceof DataFolderRefused ? EXIT_TEMPORARY : undefined;

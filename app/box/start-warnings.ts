@@ -1,4 +1,7 @@
-/** Startup warnings about settings that are insecure or will not work for some clients. */
+/**
+ * Startup warnings of the box (the single-host deployment) about settings that are insecure or will not work for some
+ * clients.
+ */
 
 import { isLoopback, localUrlHost, withoutBrackets } from '../platform/addresses.ts';
 import type { Environment } from '../platform/config.ts';

@@ -1,4 +1,7 @@
-/** Reads where users' Sync data is stored, before any service starts. Works with the databases of any release. */
+/**
+ * Reads from the databases of a box (the single-host deployment) where users' Sync data is stored. This runs before any
+ * service starts, and works with the schema of any release.
+ */
 
 import { existsSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
@@ -8,7 +11,7 @@ import { readAddresses } from '../services/syncstorage/store/addresses.ts';
 import type { DataActivity } from '../storage/move-users.ts';
 import type { DataFolder } from './data-folder.ts';
 
-/** A child process of a killed box may still hold a database lock. */
+/** SQLite's busy timeout. A process left over from a killed run may still hold a lock. */
 const BUSY_TIMEOUT_MS = 5000;
 
 export interface StorageHistory {
@@ -16,7 +19,7 @@ export interface StorageHistory {
   readonly nodeSecrets: NodeSecrets;
   /** Whether the built-in storage service has run before. */
   readonly hasRecords: boolean;
-  /** The past addresses of the built-in storage service, oldest first. */
+  /** The URLs that the built-in storage service has had, oldest first. */
   readonly addresses: readonly string[];
   /** The number of users per storage node. */
   readonly people: ReadonlyMap<string, number>;
@@ -34,12 +37,15 @@ export function readStorageHistory(
   };
 }
 
-/** Returns the past addresses of the built-in storage service, oldest first. */
+/** Returns the URLs that the built-in storage service has had, oldest first. */
 export function readOwnAddresses(recordsFile: string): readonly string[] {
   return readFrom(recordsFile, readAddresses) ?? [];
 }
 
-/** Whether any account's token server user is stored under another host name or has a retained data set. */
+/**
+ * Whether any Sync user id (UID@HOST) has a host other than `host`, or names an inactive data set left by an earlier
+ * URL change. Users of `foreignHosts` are ignored.
+ */
 export function hasUsersToMove(
   sqliteFile: string,
   { host, foreignHosts }: { readonly host: string; readonly foreignHosts: readonly string[] },
@@ -56,8 +62,9 @@ export function hasUsersToMove(
 }
 
 /**
- * Summarizes a uid's data in the built-in storage service.
- * @throws SQLite errors, because guessing could deactivate a user's data
+ * Returns whether a uid has records in the built-in storage service, and when user data was last written.
+ * @throws SQLite errors. They are not swallowed, because the result determines which of a user's data sets stays
+ * active.
  */
 export function readActivity(recordsFile: string, uid: number): DataActivity {
   using database = new DatabaseSync(recordsFile, { readOnly: true, timeout: BUSY_TIMEOUT_MS });
@@ -68,6 +75,7 @@ export function readActivity(recordsFile: string, uid: number): DataActivity {
     )
     .all(uid)
     .filter(({ at }) => at !== null);
+  // Exclude Sync's bookkeeping collections.
   const ofUser = collections.filter(({ name }) => !['meta', 'crypto', 'clients'].includes(String(name)));
   return { hasRecords: collections.length > 0, writtenAt: Math.max(0, ...ofUser.map(({ at }) => Number(at))) };
 }

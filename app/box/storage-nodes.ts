@@ -1,4 +1,7 @@
-/** The box's background jobs for storage nodes: purging abandoned data and activating rotated secrets. */
+/**
+ * Background jobs of a box (the single-host deployment) for Sync storage nodes: purging abandoned data and activating
+ * rotated secrets.
+ */
 
 import { createInterface } from 'node:readline';
 import { SYNC_SERVICE } from '../domain/assignments/services.ts';
@@ -11,7 +14,7 @@ import { startPeriodicJob } from './periodic-job.ts';
 import { forkRole } from './role-process.ts';
 
 const PURGE_EVERY_MS = 24 * 60 * MINUTE_MS;
-/** Delayed because the box is busy at startup. */
+/** The delay before the first purge, which avoids the busy startup period. */
 const PURGE_FIRST_MS = 10 * MINUTE_MS;
 const PURGE_TIMEOUT_MS = 60 * MINUTE_MS;
 const POLL_INTERVAL_MS = 5000;
@@ -53,7 +56,7 @@ interface WatchOptions {
   /** Reference to the token servers' signing secret. */
   readonly reference: string;
   readonly log: Log;
-  /** @default five seconds */
+  /** The polling interval. @default five seconds */
   readonly askEveryMs?: number;
   /** How long to wait before activating the new secret of an unreachable node. @default one hour */
   readonly unaskedMsMax?: number;
@@ -68,9 +71,9 @@ interface PendingRotation {
 }
 
 /**
- * Polls nodes after `picl-idp secrets rotate`, and activates each new secret as soon as its node accepts it. Clients
- * may be able to reach a node that this host cannot. Such a node's secret is activated after an hour, unless the node
- * has rejected it.
+ * Polls nodes after `picl-idp secrets rotate`, and activates each new secret as soon as its node accepts it. If a node
+ * is unreachable from this host, clients may still reach it, so its secret is activated after an hour. That fallback
+ * does not apply to a node that has rejected the secret.
  */
 export function watchRotations(options: WatchOptions): Child {
   const { reference, log, askEveryMs = POLL_INTERVAL_MS, unaskedMsMax = UNREACHABLE_TIMEOUT_MS } = options;

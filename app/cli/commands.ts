@@ -1,4 +1,4 @@
-/** Lists the `picl-idp` commands that are available in both a release and a checkout. */
+/** Lists the `picl-idp` commands that are available in both a release bundle and a source checkout. */
 
 import type { Command } from 'commander';
 import { assertionsCommand } from './assertions.ts';

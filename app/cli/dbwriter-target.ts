@@ -1,4 +1,7 @@
-/** Connects operator commands to a dbwriter: the local box's by default, or the one given by `--dbwriter`. */
+/**
+ * Connects operator commands to a dbwriter, the service that writes to the account store. The default is the dbwriter
+ * of the local box (the single-host deployment); `--dbwriter` selects a remote one.
+ */
 
 import { join, resolve } from 'node:path';
 import { readJsonSecret, readPairSecrets } from '../platform/secrets.ts';
@@ -13,6 +16,7 @@ export interface TargetOptions {
   readonly dbwriter?: string;
   readonly operatorSecret?: string;
   readonly signingSecret?: string;
+  /** The host and port to connect to instead of the dbwriter URL, for example a tunnel endpoint. */
   readonly contact?: Endpoint;
 }
 

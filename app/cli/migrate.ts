@@ -36,7 +36,7 @@ async function runMigrate(options: MigrateOptions): Promise<void> {
       .finally(close);
     return;
   }
-  // Make a new database private to its owner, as the box does.
+  // Make a new database private to its owner, as `npm start` does.
   process.umask(0o077);
   const unlock = lockForWriting(file);
   try {

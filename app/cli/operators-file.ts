@@ -1,4 +1,7 @@
-/** Schema of `operators.json`, in which a box publishes its connection details for local operator commands. */
+/**
+ * Schema of `operators.json`, in which a box (the single-host deployment) publishes its connection details for local
+ * operator commands.
+ */
 
 import * as z from 'zod';
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * Entry point of the `picl-idp` CLI in a release, with only the commands for operating a service. A checkout and the
- * installed package use `cli/picl-idp.ts`.
+ * Entry point of the `picl-idp` CLI in a release bundle, with only the commands for operating a service. A source
+ * checkout and the installed npm package use `cli/picl-idp.ts` instead.
  */
 
 import { Command } from 'commander';

@@ -2,7 +2,10 @@
 
 import { Command } from 'commander';
 
-/** A release contains the box itself; a checkout builds a release first, then starts it. Both read the command line. */
+/**
+ * The module to run. A source checkout uses `cli/start.ts`, which builds a release bundle first. A bundle runs its
+ * server, `box.js`, directly. Both modules read `process.argv`.
+ */
 const PROGRAM = import.meta.url.endsWith('.ts') ? '../../cli/start.ts' : './box.js';
 
 export function startCommand(): Command {

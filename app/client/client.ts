@@ -39,7 +39,10 @@ export type {
 const ERRNO_EMAIL_CASE = 120;
 const TIMEOUT_MS = 30_000;
 const RETRIES_MAX = 3;
-/** Matches the retry delay that the service returns during a partial outage. */
+/**
+ * The longest `retryAfter` that the client waits for. It matches the delay that the service returns during a partial
+ * outage.
+ */
 const RETRY_AFTER_MS_MAX = 30_000;
 
 export type AccountsClientOptions = Pick<TransportOptions, 'url'> &
@@ -73,8 +76,8 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
   const session = (token: string) => deriveTokenKeys('sessionToken', token);
 
   /**
-   * Sends a password-authenticated request. If the service returns a different spelling of the email address, retries
-   * once with that spelling.
+   * Sends a password-authenticated request. The email address salts the password hash, so its letter case matters. If
+   * the service returns a different spelling of the address, the request is retried once with that spelling.
    */
   const withStoredSpelling = async <Result>(
     { email, password }: { email: string; password: string },
@@ -233,7 +236,8 @@ export function createAccountsClient({ deriveCredentials = stretchCredentials, .
     sendForgotCode: (email: string, mail: MailOptions = {}) =>
       post<ForgotCodeSent>('/v1/password/forgot/send_code', { email, ...mail }),
     /**
-     * Resends the same code. This service gets the address from the token, but the original server requires `email`.
+     * Resends the same code. This service gets the email address from the token, but Mozilla's original server requires
+     * `email`.
      */
     resendForgotCode: (passwordForgotToken: string, email: string, mail: MailOptions = {}) =>
       post<ForgotCodeSent>(

@@ -10,7 +10,7 @@ export interface MailOptions {
 export interface Session {
   readonly uid: string;
   readonly sessionToken: string;
-  /** Seconds. */
+  /** The time of authentication, in seconds since the epoch. */
   readonly authAt: number;
   readonly verified: boolean;
   readonly keyFetchToken?: string;
@@ -34,7 +34,7 @@ export interface MailStatus {
   readonly mailFailedAt?: number;
 }
 
-/** `mailFailedAt` refers to the previous email. */
+/** The response to a request for a password reset code. Its `mailFailedAt` refers to the previous email. */
 export interface ForgotCodeSent extends MailStatus {
   readonly passwordForgotToken: string;
   readonly ttl: number;
@@ -42,7 +42,7 @@ export interface ForgotCodeSent extends MailStatus {
   readonly tries: number;
 }
 
-/** A client that is signed in to an account: a device, a session without one, or an OAuth client. */
+/** A client that is signed in to an account: a device, a session without a device, or an OAuth client. */
 export interface AttachedClient {
   readonly clientId: string | null;
   readonly deviceId: string | null;
@@ -51,7 +51,7 @@ export interface AttachedClient {
   readonly isCurrentSession: boolean;
   readonly deviceType: string | null;
   readonly name: string | null;
-  /** ms */
+  /** ms since the epoch */
   readonly lastAccessTime: number;
   /** When the client last got a Firefox Sync token, in ms. Older servers omit this. */
   readonly lastSyncTime?: number | null;
@@ -76,7 +76,7 @@ export interface AuthorizationParameters {
   readonly redirect_uri?: string;
   /** Accepted authentication levels, separated by spaces. The service supports only `AAL1`. */
   readonly acr_values?: string;
-  /** Keys that only the client can read. */
+  /** The scoped keys, encrypted as a JWE that only the OAuth client can decrypt. */
   readonly keys_jwe?: string;
 }
 

@@ -5,21 +5,22 @@ import type { Mail } from './mail.ts';
 import { type MailSettings, type RenderedMail, renderMail } from './render.ts';
 
 /**
- * Can be long, because no API request waits for it. Must be shorter than the queue's first retry delay to avoid
- * duplicates.
+ * The timeout for sending one email. It can be long, because no API request waits for the send. It must be shorter than
+ * the mail queue's first retry delay, or an email could be sent twice.
  */
 const SEND_TIMEOUT_MS = 200_000;
 /** Limits on concurrent and queued sends. */
 const SENDS_MAX = 10;
 const SENDS_WAITING_MAX = 1000;
-/** Characters that could split one address into several. Sign-up also rejects them. */
+/** Characters that could split one email address into several. Sign-up also rejects them. */
 const ADDRESS_SEPARATORS = /[\s,;:<>()"[\]\\]|\p{C}/u;
 
-/** An email could not be sent. The message never contains an address. */
+/** An email could not be sent. The error message never contains an email address. */
 export class MailFailed extends Error {
   override readonly name = 'MailFailed';
   /**
-   * The scope of the failure: an invalid recipient, this message only, or the mail server and therefore all messages.
+   * The scope of the failure. `address`: the recipient is invalid. `mail`: only this message is affected. `server`: all
+   * messages are affected.
    */
   readonly fault: 'address' | 'mail' | 'server';
   constructor(message: string, { fault }: Pick<MailFailed, 'fault'>) {

@@ -5,7 +5,10 @@ import { type MailLanguage, type MailText, mailLanguage, mailText } from './text
 
 /** A header line is limited to 998 characters including its name, and a link cannot be folded. @see RFC 5322, 2.1.1 */
 const HEADER_LINK_CHARACTERS_MAX = 990;
-/** The transfer encoding wraps the lines of the body, but proxies and webheads reject much longer URLs. */
+/**
+ * The maximum length of a link in the body. Line length is no problem there, but proxies and our HTTP servers reject
+ * much longer URLs.
+ */
 const BODY_LINK_CHARACTERS_MAX = 4000;
 
 export interface MailSettings {

@@ -21,11 +21,14 @@ interface SmtpOptions {
   /** Uses implicit TLS on any port. @default false */
   readonly tlsFirst?: boolean;
   readonly login?: z.infer<typeof smtpLogin> | undefined;
-  /** The service's public URL, whose host is sent in EHLO: relays may reject the local host name. @default the local host name */
+  /**
+   * The service's public URL. Its host is sent in EHLO, because relays may reject the local host name. @default the
+   * local host name
+   */
   readonly publicUrl?: string;
 }
 
-/** A domain, or an address literal. @see RFC 5321, 4.1.3 */
+/** Returns the EHLO argument: a domain name or an IP address literal. @see RFC 5321, 4.1.3 */
 function ehloNameOf(publicUrl: string): string {
   const { hostname } = new URL(publicUrl);
   if (hostname.startsWith('[')) return `[IPv6:${withoutBrackets(hostname)}]`;

@@ -6,7 +6,7 @@ import type { LogFields } from './log-fields.ts';
 import { processMetrics } from './metrics.ts';
 import { createRestartBackoff } from './restart-backoff.ts';
 
-/** A role may take 30 s to shut down, and gets SIGKILL shortly afterwards. */
+/** The default time between SIGTERM and SIGKILL, slightly more than the 30 s that a service may take to shut down. */
 const STOP_TIMEOUT_MS = 32_000;
 
 export interface Child {

@@ -1,4 +1,7 @@
-/** Groups client addresses into sites, the unit of the per-address rate limits. */
+/**
+ * Groups client IP addresses into "sites" for rate limiting. A site is one IPv4 address or one IPv6 /48, because a
+ * single subscriber often has many /64s.
+ */
 
 import { BlockList, isIP, isIPv6 } from 'node:net';
 import { clientNetwork } from './addresses.ts';
@@ -6,17 +9,17 @@ import { clientNetwork } from './addresses.ts';
 const NETWORK_SUFFIX = '::/64';
 
 /**
- * Maps a result of {@link clientNetwork} to its site: an IPv4 address, or the /48 of an IPv6 network, since one subscriber often has many /64s.
- * @returns undefined for an exempt address
+ * Maps a client's IP address or /64 network, as returned by {@link clientNetwork}, to its site.
+ * @returns undefined if the client is exempt from rate limits
  */
 export type SiteOf = (clientAddress: string) => string | undefined;
 
-/** @param exemptRanges addresses and CIDR ranges */
+/** @param exemptRanges the IP addresses and CIDR ranges that are exempt from rate limits */
 export function createSiteOf(exemptRanges: readonly string[]): SiteOf {
   const exempt = new BlockList();
   for (const range of exemptRanges) {
     const [address = '', prefix = isIPv6(address) ? '128' : '32'] = range.split('/');
-    // Public IPv6 clients are known only by their /64, so a narrower range exempts all of it.
+    // Public IPv6 clients are identified only by their /64, so a narrower range is widened to that /64.
     const prefixMax = clientNetwork(address).endsWith(NETWORK_SUFFIX) ? 64 : 128;
     exempt.addSubnet(address, Math.min(Number(prefix), prefixMax), familyOf(address));
   }

@@ -1,4 +1,7 @@
-/** Validates a role's environment variables against its schema, and defines the setting types that roles share. */
+/**
+ * Validates the environment variables of a role (a service, such as the dbwriter) against its schema, and defines the
+ * setting types that roles share.
+ */
 
 import { isIP, isIPv4 } from 'node:net';
 import * as z from 'zod';
@@ -20,7 +23,10 @@ export class ConfigError extends Error {
 /** Settings whose values are omitted from error messages, so that a mistyped secret is not logged. */
 const SENSITIVE_NAME = /_(SECRET|PASSWORD|KEY)(_|$)/;
 
-/** JSON with a secret in it, such as an OAuth client that was copied from another server. */
+/**
+ * Matches a JSON value that contains a secret, such as an OAuth client copied from another server. Such values are also
+ * omitted from error messages.
+ */
 const SENSITIVE_VALUE = /^\s*[[{].*(secret|password)/is;
 
 /** Matches the password in a URL's `USER:PASSWORD@`. */
@@ -127,7 +133,7 @@ export function oneOf<const Values extends readonly [string, ...string[]]>(...va
   return z.enum(values, { error: values.join(' or ') });
 }
 
-/** An address or name to listen on or to connect to. */
+/** An IP address or host name to listen on or connect to. */
 export const hostname = text('a host name or an address', (value) => isHostName(withoutBrackets(value))).transform(
   withoutBrackets,
 );
@@ -187,7 +193,7 @@ export const sesConfigurationSet = text(
   (value) => /^[\w-]{1,64}$/.test(value),
 );
 
-/** An AWS region, or an arbitrary region name for tests and the box. */
+/** An AWS region, or an arbitrary region name for tests and single-host deployments. */
 export const regionName = text('a region, for example us-east-1', (value) => /^[a-z0-9-]{1,32}$/.test(value));
 
 /** An email address without a display name. */

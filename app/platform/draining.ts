@@ -78,8 +78,8 @@ function openSockets({ server }: FastifyInstance, event: 'connection' | 'secureC
 }
 
 /**
- * Disconnects a worker from the cluster primary and waits for the acknowledgment. Connections handed over in the
- * meantime go back to the primary. They would hang forever if this process exited before reading them.
+ * Disconnects a worker from the cluster primary and waits for the acknowledgment. During the wait, the worker returns
+ * any connection that the primary still hands to it. Those connections would hang forever if the worker exited first.
  */
 async function leaveCluster(): Promise<void> {
   const { worker } = cluster;

@@ -1,4 +1,4 @@
-/** Describes file system errors by their real cause and the fix. */
+/** Turns file system errors into messages that give the cause and the fix. */
 
 import { lstatSync, type Stats, statSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -44,7 +44,10 @@ export function describeFileError(error: unknown, path: string): string {
   }
 }
 
-/** Names the owner and mode of the path or, if that is missing or hidden, of its nearest visible parent. */
+/**
+ * Describes the owner and mode of the path. If the path is missing or inaccessible, describes its nearest accessible
+ * parent.
+ */
 function describeOwnership(path: string): string {
   const stats = statOf(path, statSync);
   if (stats === undefined && dirname(path) !== path) return describeOwnership(dirname(path));

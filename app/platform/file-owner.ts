@@ -1,11 +1,16 @@
-/** Keeps files that root creates, for example under sudo, usable by the user that the service runs as. */
+/**
+ * Changes the owner of files that root creates, for example under sudo, so that the service's user can still use them.
+ */
 
 import { lchownSync, lstatSync, readdirSync, type Stats, statSync } from 'node:fs';
 import { join } from 'node:path';
 
 const ROOT = 0;
 const STICKY_BIT = 0o1000;
-/** Every start of a box leaves this lock file in its data folder. */
+/**
+ * The lock file that a box (the single-host deployment) leaves in its data folder. Its owner is the user who ran the
+ * box.
+ */
 const BOX_LOCK_FILE = 'box.writer';
 
 export interface Owner {
@@ -18,18 +23,23 @@ export function isRoot(): boolean {
 }
 
 /**
- * The user who should own new files in a folder: the folder's owner or, on a volume that belongs to root, the user who ran the box there.
- * @returns undefined if this process is not root, or the folder is root's own.
+ * Returns the user who should own new files in a folder. This is the folder's owner or, if root owns the folder, the
+ * owner of the lock file.
+ * @returns undefined if this process is not root, or if no owner other than root is found.
  */
 export function ownerOfFolder(folder: string): Owner | undefined {
   const stats = isRoot() ? statSync(folder, { throwIfNoEntry: false }) : undefined;
-  // In a shared folder such as /tmp, any user could plant a lock file to be given root's files.
+  // Ignore shared folders such as /tmp, where any user could plant a lock file and become the owner of root's new
+  // files.
   if (stats === undefined || !stats.isDirectory() || (stats.mode & STICKY_BIT) !== 0) return undefined;
   const owner = stats.uid === ROOT ? lstatSync(join(folder, BOX_LOCK_FILE), { throwIfNoEntry: false }) : stats;
   return owner === undefined || owner.uid === ROOT ? undefined : { uid: owner.uid, gid: owner.gid };
 }
 
-/** Changes the owner of a file or folder of root's. Links are skipped, since they may lead to a system file. */
+/**
+ * Changes the owner of a root-owned file or folder. Symlinks and hard links are skipped, because they may point to a
+ * system file.
+ */
 export function handOver(path: string, owner: Owner | undefined): void {
   if (owner === undefined) return;
   const stats = lstatSync(path, { throwIfNoEntry: false });
@@ -66,7 +76,7 @@ function entriesOf(folder: string) {
   try {
     return readdirSync(folder, { withFileTypes: true });
   } catch (error) {
-    // A running process has removed the folder meanwhile.
+    // Another process removed the folder during the scan.
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
     throw error;
   }

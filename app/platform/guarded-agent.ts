@@ -28,7 +28,8 @@ const BLOCKED_RANGES = [
   ['203.0.113.0', 24],
   ['224.0.0.0', 4],
   ['240.0.0.0', 4],
-  // Everything but global unicast (2000::/3), and within that the ranges for tunnels, translation and documentation.
+  // IPv6: block everything outside global unicast (2000::/3), and the tunnel, translation and documentation ranges
+  // inside it.
   ['::', 3],
   ['4000::', 2],
   ['8000::', 1],

@@ -13,8 +13,8 @@ const OUTER_PAD = 0x5c;
 const FIRST_BLOCK = '\u0001';
 
 /**
- * Returns the digest in a pooled Buffer. node:crypto would allocate a separate one, which costs twice as much as the
- * hash.
+ * Returns the digest in a Buffer from Node's shared pool. node:crypto would allocate an unpooled Buffer, which costs
+ * twice as much as the hash.
  */
 export function sha256(data: string | Uint8Array): Buffer {
   return Buffer.from(hash('sha256', data, 'binary'), 'binary');

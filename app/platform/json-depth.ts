@@ -1,8 +1,8 @@
 /** Parses JSON text, and bounds its nesting depth. */
 
 /**
- * Levels of arrays and objects. No protocol here needs more than ten. `JSON.parse` accepts any depth, but `JSON.stringify`, schemas
- * and other recursive code overflow the stack at a few thousand levels.
+ * The maximum nesting depth of arrays and objects. No protocol here needs more than ten levels. `JSON.parse` accepts
+ * any depth, but `JSON.stringify`, schemas and other recursive code overflow the stack at a few thousand levels.
  */
 export const JSON_DEPTH_MAX = 64;
 
@@ -22,8 +22,9 @@ export class JsonTooDeep extends SyntaxError {
 }
 
 /**
- * Whether the text opens more than `depthMax` arrays and objects inside each other: `1` has depth 0, `[{}]` has depth 2.
- * Takes linear time and constant memory. It does not validate the text.
+ * Whether arrays and objects are nested more than `depthMax` levels deep. For example, `1` has depth 0 and `[{}]` has
+ * depth 2.
+ * Takes linear time and constant memory, and does not validate the text.
  */
 export function isJsonTooDeep(text: string, depthMax: number = JSON_DEPTH_MAX): boolean {
   let depth = 0;
@@ -37,7 +38,7 @@ export function isJsonTooDeep(text: string, depthMax: number = JSON_DEPTH_MAX): 
 }
 
 /**
- * `JSON.parse` for text from outside. The caller bounds the size.
+ * `JSON.parse` for untrusted input. The caller must limit the size.
  * @throws JsonTooDeep before anything is parsed, or the SyntaxError of `JSON.parse`, whose message may quote the text.
  */
 export function parseBoundedJson(text: string): unknown {
@@ -45,7 +46,10 @@ export function parseBoundedJson(text: string): unknown {
   return JSON.parse(text);
 }
 
-/** Replaces each array or object below `depthMax` levels by a JSON string with its text, so that the result is safe to parse and loses nothing. */
+/**
+ * Replaces each array or object nested deeper than `depthMax` with a JSON string that contains its source text. The
+ * result is safe to parse and loses no data.
+ */
 export function quoteDeepJson(text: string, depthMax: number): string {
   let result = '';
   let copied = 0;

@@ -34,7 +34,8 @@ const SECRETS: readonly (readonly [RegExp, string | ((found: string) => string)]
 ];
 
 function maskedAddress(found: string): string {
-  // Error messages append the port to an IPv6 address without brackets, so try both readings.
+  // Error messages append the port to an IPv6 address without brackets, so test the match both with and without its
+  // last group.
   const [, host = found, port = ''] = /^(.*)(:\d+)$/.exec(found) ?? [];
   const readings = [found, host];
   if (readings.some((address) => WILDCARDS.includes(address) || isPrivateAddress(address))) return found;

@@ -4,8 +4,8 @@
  */
 
 /**
- * The OpenSearch name of the index template, the policy and all daily indices together. Each daily index appends its
- * date.
+ * The name that OpenSearch uses for the index template, for the lifecycle policy, and for querying all daily indices.
+ * Each daily index has this name plus its date.
  */
 export const LINES_INDEX = 'picl-idp-lines';
 

@@ -18,7 +18,10 @@ const LEVELS_OF_SEVERITY: readonly number[] = [
 /** Matches the creation time in a log file's name: `webhead/20261222T101500123Z-4711.log`. */
 const SEGMENT = /(?:^|\/)(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)(\d{3})Z[^/]*$/;
 
-/** The services' log lines are nested three levels deep. OpenSearch maps at most 20. */
+/**
+ * The maximum nesting depth of a parsed line. The services' log lines have three levels, and OpenSearch maps at most
+ * 20.
+ */
 const LINE_DEPTH_MAX = 16;
 
 /** Parses a line that is a JSON object. Parts that are nested too deeply become text. @returns undefined for any other line */
@@ -32,7 +35,10 @@ export function readJsonLine(line: string): LogObject | undefined {
   }
 }
 
-/** A field's value as text. `String` and `Number` throw on an object with a field named `toString`. */
+/**
+ * Converts a field's value to text. Objects are serialized as JSON, because `String` and `Number` throw on an object
+ * with a data field named `toString`.
+ */
 export function fieldText(value: unknown): string {
   return typeof value === 'object' ? JSON.stringify(value) : String(value);
 }

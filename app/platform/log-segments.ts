@@ -6,7 +6,7 @@
 import { closeSync, fstatSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** The log folder inside a box's data folder. */
+/** The name of the log folder inside the data folder of a box (the single-host deployment). */
 export const BOX_LOGS_FOLDER = 'logs';
 /** Limits the segment size, because old logs are deleted one file at a time. */
 const BYTES_MAX = 64 * 1_048_576;

@@ -7,8 +7,8 @@ export function pathPrefixOf(publicUrl: string): string {
 }
 
 /**
- * Returns the prefixes under which clients look for documents: the host's root and the public URL's path, without
- * trailing slashes.
+ * Returns the path prefixes for routes that clients may request at either location: the host's root and the public URL's
+ * path, without trailing slashes.
  */
 export function rootAndPrefix(publicUrl: string): readonly string[] {
   return [...new Set(['', pathPrefixOf(publicUrl)])];

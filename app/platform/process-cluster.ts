@@ -6,9 +6,9 @@ import { type Child, startChild } from './child.ts';
 import type { Log } from './log.ts';
 import { nodeProgram } from './node-program.ts';
 
-/** Shorter than the primary's 30 s shutdown timeout, so that no worker outlives it. */
+/** A worker's shutdown timeout. It is shorter than the primary's 30 s, so that no worker outlives the primary. */
 const STOP_TIMEOUT_MS = 28_000;
-/** A rolling restart is aborted if a new worker is not listening by then. */
+/** A rolling restart is aborted if a new worker is not listening within this time. */
 const START_TIMEOUT_MS = 30_000;
 
 interface ProcessCluster {

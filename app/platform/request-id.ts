@@ -16,6 +16,7 @@ interface RequestScope {
 
 declare module 'fastify' {
   interface FastifyRequest {
+    // The request's AsyncLocalStorage context, which holds its id.
     cause?: RequestScope;
   }
 }

@@ -5,7 +5,10 @@ import { type FileHandle, link, lstat, open, rename, rm } from 'node:fs/promises
 import { dirname } from 'node:path';
 import { isRoot, ownerOfFolder } from './file-owner.ts';
 
-/** Whether only the owner and the group have access, or the file is read-only, which is how container platforms mount secrets. */
+/**
+ * Whether a mode is acceptable for a secret file. Either only the owner and group have access, or the file is
+ * read-only, as container platforms mount secrets.
+ */
 export function isSecretMode(mode: number): boolean {
   return (mode & 0o007) === 0 || (mode & 0o222) === 0;
 }
@@ -37,7 +40,10 @@ export async function writeSecretFile(path: string, text: string, { replace }: {
   await folder.sync().finally(() => folder.close());
 }
 
-/** Gives a new file the owner and mode of the one that it replaces, or else the owner of its folder. */
+/**
+ * Keeps a file written by root accessible to the service. The file gets the owner and mode of the file that it
+ * replaces, or otherwise the owner of its folder.
+ */
 async function keepAccess(file: FileHandle, path: string): Promise<void> {
   const old = await lstat(path).catch(() => undefined);
   const isShared = old?.isFile() === true && (old.mode & 0o044) !== 0 && isSecretMode(old.mode);

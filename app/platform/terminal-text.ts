@@ -4,8 +4,8 @@
 const UNSAFE = /(?![\t\n])[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 /**
- * Replaces characters that a terminal would act on by `\uXXXX`. JSON text keeps its value: a carriage return, which JSON allows only as
- * white space, becomes a space.
+ * Replaces each character that a terminal would interpret with `\uXXXX`. A carriage return becomes a space instead, so
+ * that JSON text, where it can only be whitespace, still parses to the same value.
  */
 export function escapeForTerminal(text: string): string {
   return text.replace(UNSAFE, (found) => (found === '\r' ? ' ' : found.split('').map(escapeCodeUnit).join('')));

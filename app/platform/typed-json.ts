@@ -1,4 +1,6 @@
-/** Parses JSON that a user typed. Errors give the position and the key, and never quote a value, which may be a secret. */
+/**
+ * Parses hand-written JSON. Errors give the position and the key, but never quote a value, because it may be a secret.
+ */
 
 import type * as z from 'zod';
 
@@ -57,7 +59,10 @@ class Scanner {
     this.#text = text;
   }
 
-  /** Advances to the error. @returns what was expected there, as do the steps below when they fail */
+  /**
+   * Advances to the first syntax error and returns a description of what was expected there. Each `#read` method
+   * returns such a description on failure, and undefined on success.
+   */
   scan(): string {
     for (;;) {
       const expected = this.#readKey() ?? (this.#open() ? undefined : (this.#readScalar() ?? this.#readSeparator()));

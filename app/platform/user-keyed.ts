@@ -3,8 +3,9 @@
 import * as z from 'zod';
 
 /**
- * Like `z.record`, which silently drops a field named `__proto__`. This schema validates every field and returns the object unchanged,
- * so `value` must not transform. Read the result with `Object.entries` or `Object.hasOwn`, never by indexing.
+ * A replacement for `z.record`, which silently drops a field named `__proto__`. This schema validates every field and
+ * returns the object unchanged, so the value schema must not transform. Read the result with `Object.entries` or
+ * `Object.hasOwn`, never by indexing.
  */
 export function userKeyed<Value>(name: z.ZodString, value: z.ZodType<Value>): z.ZodType<Record<string, Value>> {
   const { $schema: _dialect, ...described } = z.toJSONSchema(z.record(name, value));

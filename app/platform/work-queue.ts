@@ -24,7 +24,10 @@ export interface WorkQueue {
 
 interface WorkQueueOptions {
   readonly runningMax: number;
-  /** When the queue is full, a new job displaces the newest job of a client that has more waiting. */
+  /**
+   * The maximum number of queued jobs. When the queue is full, a job from a client with few queued jobs evicts the
+   * newest job of the client with the most.
+   */
   readonly waitingMax: number;
   /** @default waitingMax */
   readonly waitingPerClientMax?: number;
@@ -56,7 +59,10 @@ export function createWorkQueue(options: WorkQueueOptions): WorkQueue {
       ? new QueueFull(`more than ${waitingMax} jobs are queued`)
       : new ClientQueueFull('the client has more than its share of the queue');
 
-  /** @throws QueueFull when the client may not add a job */
+  /**
+   * Makes room for one more job from the client, evicting another client's job if necessary.
+   * @throws QueueFull if the client may not add a job
+   */
   const ensureCapacity = (client: string | undefined): void => {
     const own = queues.get(client)?.length ?? 0;
     if (own > 0 && client !== undefined && own >= waitingPerClientMax) throw overShare(client);
@@ -92,7 +98,7 @@ export function createWorkQueue(options: WorkQueueOptions): WorkQueue {
     });
   };
 
-  /** A finished job hands its slot to the next waiting one directly, so that a new caller cannot overtake it. */
+  /** Hands a finished job's slot directly to the next queued job, so that a new caller cannot jump the queue. */
   const releaseSlot = () => {
     const [client, jobs = []] = queues.entries().next().value ?? [];
     const [next] = jobs;
@@ -101,7 +107,7 @@ export function createWorkQueue(options: WorkQueueOptions): WorkQueue {
       return;
     }
     remove(client, next);
-    // A client with more jobs moves to the back.
+    // If the client has more queued jobs, move it to the end of the round-robin order.
     if (queues.delete(client)) queues.set(client, jobs);
     next.resolve();
   };

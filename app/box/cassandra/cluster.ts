@@ -1,4 +1,7 @@
-/** Runs the box's single-node Cassandra cluster on loopback, with a scaled-down production configuration. */
+/**
+ * Runs the single-node Cassandra cluster of a box (the single-host deployment) on loopback, with a scaled-down
+ * production configuration.
+ */
 
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -152,6 +155,8 @@ interface BringUpOptions {
 
 async function bringUp({ ports, secrets: { roles }, onServing, onProgress }: BringUpOptions): Promise<void> {
   const node = { name: NAME, url: managementUrl(ports.ringManagement) };
+  // Adapts the local node to the interface through which `initializeCluster` manages hosts. Most of its operations
+  // do not apply to a box.
   const hosts: ClusterHosts = {
     raise: async () => undefined,
     machine: async () => ({ id: NAME, isCurrent: true }),
@@ -164,7 +169,8 @@ async function bringUp({ ports, secrets: { roles }, onServing, onProgress }: Bri
     retire: async () => {
       throw new Error("cannot remove a box's only Cassandra node");
     },
-    // Not applicable: the box manages the data folder itself, and the cluster has no other nodes.
+    // On AWS, this permits a node to start with an empty volume. A box manages its data folder itself and has no other
+    // nodes.
     admit: async () => 'unknown',
     ask: async (_node, command, ...[parameters]) => {
       const response = await runNodeCommand(command, parameters, node);

@@ -1,15 +1,19 @@
-/** Runs the JVM of the box's Cassandra node and ensures that it exits with the box, even if the box is killed. */
+/**
+ * Runs the Cassandra JVM of a box (the single-host deployment), and ensures that the JVM exits even if the box's
+ * process is killed.
+ */
 
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import type { Readable } from 'node:stream';
 import { setTimeout as wait } from 'node:timers/promises';
 
 /**
- * The shell execs Java. A background subshell terminates Java when our stdin pipe closes, unless Java has already
- * exited.
+ * A shell wrapper that execs Java. A background subshell reads the stdin pipe, and terminates Java if the pipe closes
+ * because this process died. If Java exits first, this process writes a line to the pipe, and the subshell exits
+ * without sending a signal.
  */
 const SCRIPT = `exec 3<&0 </dev/null; { read -r ended <&3 || kill -TERM "$$"; } & exec java "@$1" 3<&-`;
-/** Allows Cassandra to flush its memtables before it exits. */
+/** How long Cassandra may take to flush its memtables and exit. */
 export const STOP_TIMEOUT_MS = 60_000;
 const POLL_EVERY_MS = 200;
 
@@ -36,7 +40,8 @@ export function startJava(argumentsFile: string, output: (stream: Readable) => v
 }
 
 /**
- * Terminates a JVM left by a previous box and waits for it. Two processes on one folder would corrupt the data.
+ * Terminates a JVM left over from a previous run, and waits for it to exit. Two processes on one folder would corrupt
+ * the data.
  * @throws RingRefused if the process does not exit.
  */
 export async function stopLeftoverJvm(argumentsFile: string): Promise<void> {

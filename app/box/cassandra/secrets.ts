@@ -1,4 +1,4 @@
-/** Creates and loads the CAs and role credentials of the box's Cassandra node, in the box's secrets folder. */
+/** Creates and loads the CAs and role credentials for the Cassandra node of a box (the single-host deployment). */
 
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** `picl-idp nodes drain`: unassigns a node's users at a limited rate. */
+/** `picl-idp nodes drain`: unassigns the users of a Sync storage node at a limited rate. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { UNASSIGN_BATCH_MAX } from '../../storage/commands/node-commands.ts';

@@ -1,4 +1,4 @@
-/** Command-line argument parsers for storage node URLs and user addresses. */
+/** Command-line argument parsers for Sync storage node URLs and user identifiers. */
 
 import { InvalidArgumentError } from 'commander';
 
@@ -30,7 +30,7 @@ export function knownNodeAddress(input: string): string {
   return (URL.parse(text)?.href ?? text).replace(/\/+$/, '');
 }
 
-/** Parses a user's address. @throws InvalidArgumentError if it is malformed */
+/** Parses an email address or a service user id (UID@HOST). @throws InvalidArgumentError if it is malformed */
 export function userAddress(input: string): string {
   const address = input.trim();
   if (/^[^@\s]+@[^@\s]+$/.test(address) && address.length <= ADDRESS_CHARACTERS_MAX) return address;

@@ -56,6 +56,7 @@ export async function requestStorageNode({
     signal: AbortSignal.timeout(msMax),
   });
   await body.dump();
-  // Every storage server response has this header. A proxy without its backend may return 404 or 200 for any request.
+  // Every storage server response has this header. The status is not enough, because a proxy whose backend is missing
+  // may return 404 or 200 for any request.
   return { status: statusCode, isStorage: headers['x-weave-timestamp'] !== undefined };
 }

@@ -1,4 +1,4 @@
-/** Implements `picl-idp nodes list`, `add`, `update`, `compromise` and `remove`. */
+/** Implements `picl-idp nodes list`, `add`, `update`, `compromise` and `remove`, which manage Sync storage nodes. */
 
 import { secretsLine } from '../../domain/assignments/node-secrets.ts';
 import { withNewNodeSecret, withNodeSecret, withoutPendingSecret } from '../../domain/assignments/signing-secret.ts';
@@ -131,14 +131,15 @@ export function removeNode(
     const { nodes } = await writer.listNodes({ service });
     const load = nodes.find((one) => one.node === node)?.load ?? 0;
     if (load > 0 && !force) {
-      // The node is not removed. Recount so that users who have left do not use up its capacity.
+      // The removal is rejected, so the node stays in use. Recount so that users who have left do not use up its
+      // capacity.
       await writer.recountNodes({ service });
       output.error(`${node} has data of ${load} users: drain and purge it first, or use --force`);
       return EXIT_FAILURE;
     }
     const code = printOutcome(await writer.removeNode({ service, node }), 'removed', { json, output, about: node });
-    // Drop any pending secret, or a box would keep probing the node. Do this for an already removed node too, in case
-    // it failed earlier.
+    // Drop any secret whose rotation is pending, or a box (the single-host deployment) would keep probing the node. Do
+    // this even if the node was already removed, because an earlier run may have failed at this step.
     if (signingSecret !== '')
       await changeNodeSecrets(signingSecret, node, (before) => withoutPendingSecret(before, node));
     return code;

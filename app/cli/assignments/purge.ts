@@ -1,4 +1,7 @@
-/** `picl-idp purge`: deletes users' data from their former nodes, using the same DELETE request as a client. */
+/**
+ * `picl-idp purge`: deletes users' data from the Sync storage nodes that they no longer use, with the same DELETE
+ * request that a client would send.
+ */
 
 import { signingSecretOf } from '../../domain/assignments/node-secrets.ts';
 import type { SigningSecret } from '../../domain/assignments/signing-secret.ts';
@@ -22,6 +25,10 @@ const REQUEST_TIMEOUT_MS = 60_000;
 const FAILURES_MAX = 5;
 
 type AbandonedData = Extract<Awaited<ReturnType<NodeWriter['listLeftData']>>, { outcome: 'listed' }>['data'][number];
+/**
+ * `forgotten`: only the assignment record is dropped, because the node was removed, or is down and `--force` is
+ * set. `left`: the data is skipped, because the node is down or this is a dry run.
+ */
 type PurgeOutcome = 'deleted' | 'forgotten' | 'left' | 'failed';
 
 /** @returns the exit code, which is 1 if any deletion failed. */

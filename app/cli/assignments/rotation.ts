@@ -1,4 +1,7 @@
-/** Activates a storage node's new secret once the node accepts it, whether or not it still accepts the old one. */
+/**
+ * Completes the rotation of a Sync storage node's secret. The new secret is activated once the node accepts it, whether
+ * or not the node still accepts the old secret.
+ */
 
 import { pendingSecrets, withAcceptedSecret } from '../../domain/assignments/signing-secret.ts';
 import { type NodeRequest, requestStorageNode } from './node-request.ts';
@@ -58,7 +61,7 @@ async function probeNode(
     if (status !== 200) return unknown(`it responded with ${status}`);
     return isStorage ? undefined : unknown('the response did not come from a storage server');
   } catch (error) {
-    // If the host name has several addresses, the error has a code but no message.
+    // If the host name resolves to several IP addresses, the error has a code but no message.
     const { message, code } = error as NodeJS.ErrnoException;
     return unknown(`it does not respond: ${message || code}`);
   }

@@ -1,4 +1,7 @@
-/** Implements `picl-idp secrets show` and `rotate`. */
+/**
+ * Implements `picl-idp secrets show` and `rotate`, which manage the secrets that Sync storage nodes share with token
+ * servers.
+ */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { datedSecrets, secretsLine } from '../../domain/assignments/node-secrets.ts';
@@ -11,7 +14,10 @@ import { tryActivateSecret } from './rotation.ts';
 import { changeNodeSecrets, readSigningSecret } from './signing-secret-store.ts';
 
 const POLL_INTERVAL_MS = 2000;
-/** Longer than the hour after which a box activates the new secret of an unreachable node. */
+/**
+ * How long to wait for the node to accept its secret. This exceeds the hour after which a box (the single-host
+ * deployment) activates the secret of an unreachable node.
+ */
 const WAIT_TIMEOUT_MS = 1.1 * HOUR_MS;
 /** How long token servers may cache secrets. */
 const SECRET_CACHE_SECONDS = 30;
@@ -68,6 +74,7 @@ interface Rotation {
   readonly reference: string;
   /** The activation time of the node's newest secret. */
   readonly signsFrom: string;
+  /** The line for the node's secrets file. */
   readonly line: string;
 }
 

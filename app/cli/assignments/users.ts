@@ -1,4 +1,7 @@
-/** Implements the `picl-idp users` subcommands. */
+/**
+ * Implements the `picl-idp users` subcommands, which manage Sync users. The token server identifies a user by a service
+ * user id (UID@HOST), which its API calls `email`.
+ */
 
 import { keptUser, parseAccountUser } from '../../domain/assignments/account-users.ts';
 import type { NodeWriter } from '../../storage/commands/table.ts';
@@ -28,7 +31,10 @@ export function showUser(typed: string, options: ServiceOptions, output: Output)
   });
 }
 
-/** Lists the user's data sets that were kept when the server's URL changed. */
+/**
+ * Lists the user's inactive data sets. A user who synced under several server URLs has one set per URL, and only one
+ * set is active.
+ */
 async function keptData(
   writer: NodeWriter,
   { service, email }: { readonly service: string; readonly email: string },
@@ -128,7 +134,10 @@ function withUser(
   });
 }
 
-/** @returns undefined if the address is neither a service user id nor an account's email address. */
+/**
+ * Resolves the command's argument to a service user id.
+ * @returns undefined if the argument is neither a service user id nor an account's email address.
+ */
 async function serviceAddress(
   writer: NodeWriter,
   { typed, service }: { readonly typed: string; readonly service: string },

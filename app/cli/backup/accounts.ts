@@ -10,14 +10,14 @@ import { hasTables, isSound } from './databases.ts';
 
 export const ACCOUNT_TABLES = ['kysely_migration', 'accounts', 'users'];
 
-/** Whether the database is intact, has a supported schema, and is the source of the backed-up `copy`. */
+/** Whether `file` is intact, has a supported schema, and is the database from which the backup `copy` was made. */
 export async function isSameStore(file: string, copy: string): Promise<boolean> {
   if (!isSound(file) || !hasTables(file, ['kysely_migration']) || readCreationTime(file) !== readCreationTime(copy))
     return false;
   return hasKnownSchema(file);
 }
 
-/** Whether this release can migrate the accounts to its own schema. */
+/** Whether this release knows the database's schema version and can therefore migrate it. */
 export async function hasKnownSchema(file: string): Promise<boolean> {
   const { database, close } = openSqlite({ file, readOnly: true });
   try {

@@ -26,9 +26,12 @@ import { readTar, TAR_END, type TarFile, tarHeader, tarPadding } from './tar.ts'
 const CHUNK_BYTES = 262_144;
 /** A backup is mostly text-encoded ciphertext. Huffman coding saves a quarter, and higher levels save no more. */
 const COMPRESSION = { level: 1, strategy: constants.Z_HUFFMAN_ONLY, chunkSize: CHUNK_BYTES };
-/** Stops decompression bombs. Huffman coding alone reaches 8:1 at most; the rest is for backups that were compressed again. */
+/**
+ * The maximum compression ratio, which stops decompression bombs. Huffman coding alone reaches 8:1 at most; the margin
+ * allows for backups that were recompressed.
+ */
 const EXPANSION_MAX = 20;
-/** Small databases are mostly zeros, so the ratio applies only beyond this size. */
+/** The unpacked size that is exempt from the ratio limit, because small databases are mostly zeros. */
 const EXPANSION_FREE_BYTES = 33_554_432;
 const SQLITE_MAGIC = Buffer.from('SQLite format 3\0');
 /** `tar` on macOS adds these files for extended attributes. */
@@ -97,7 +100,11 @@ async function* withoutAppleDoubles(files: AsyncIterable<TarFile>): AsyncGenerat
   }
 }
 
-/** @param contents the manifest, if it has been read. It comes first, except in backups of release 3c2abfa. */
+/**
+ * Rejects a duplicate entry, an entry beyond the file limit, and an entry that the manifest does not list.
+ * @param contents the manifest, if it has been read. The manifest is the first entry, except in backups of an older
+ * release (commit 3c2abfa).
+ */
 function checkIsExpected(
   name: string,
   { seen, contents }: { readonly seen: ReadonlyMap<string, string>; readonly contents: BackupManifest | undefined },

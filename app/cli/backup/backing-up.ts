@@ -1,4 +1,7 @@
-/** Creates a backup: copies the data, checks that the copy can be restored, and writes the archive. */
+/**
+ * Implements `picl-idp backup` for a box (the single-host deployment): copies the data, checks that the copy can be
+ * restored, and writes the archive.
+ */
 
 import { existsSync, type Stats, statSync } from 'node:fs';
 import { mkdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
@@ -127,7 +130,8 @@ function checkSourceFolder(folder: string): void {
     );
   const hasAccounts = existsSync(join(folder, ACCOUNTS_FILE));
   const hasCassandra = existsSync(join(folder, 'ring'));
-  // A box that has been run with both stores may have a stale SQLite database.
+  // A box that has been run with both stores may have a stale SQLite database. If the box is running but has not locked
+  // that database, it is using Cassandra.
   const usesCassandra = hasCassandra && (!hasAccounts || (isLocked(folder, 'box') && !isLocked(folder, ACCOUNTS_FILE)));
   if (hasAccounts && !usesCassandra) return;
   if (usesCassandra)

@@ -1,4 +1,7 @@
-/** Checks that a copy of a data folder has everything that a restore needs, so that users can then sign in and read their data. */
+/**
+ * Checks that a backup's copy of the data folder is restorable, meaning that users could sign in and read their data
+ * after a restore.
+ */
 
 import { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
@@ -16,7 +19,10 @@ import { BackupRefused } from './manifest.ts';
 import { KEYRING, readSecretFile, SIGNING_SECRET } from './secrets.ts';
 
 const RECORD_TABLES = ['users', 'collections', 'records'];
-/** Secrets between the box's own processes. The box creates missing ones, but does not start with a damaged one. */
+/**
+ * The secrets that authenticate calls between services. A missing secret is regenerated at startup, but a corrupt
+ * secret prevents startup.
+ */
 const PAIR_SECRETS = [
   'webhead-dbwriter',
   'webhead-keysigner',
@@ -28,15 +34,17 @@ const CERTIFICATE = 'https/certificate.pem';
 
 export interface Summary {
   readonly accounts: number;
-  /** Accounts that the keyring cannot decrypt. A backup still protects the others. */
+  /** The number of accounts that the keyring cannot decrypt. The backup is still valid for the other accounts. */
   readonly unopenedAccounts: number;
-  /** Users that are assigned to a storage node. */
+  /** The number of users who are assigned to a storage node. */
   readonly syncUsers: number;
-  /** Whether the backup has the database of the box's own storage service. */
+  /** Whether the backup includes the database of the built-in Sync storage service. */
   readonly hasRecords: boolean;
 }
 
-/** Checks the integrity and the schema of both databases, and changes neither. @throws BackupRefused */
+/**
+ * Checks the integrity and schema of the accounts and records databases, without modifying them. @throws BackupRefused
+ */
 export async function checkDatabases(copy: string): Promise<void> {
   checkDatabase(copy, ACCOUNTS_FILE, ACCOUNT_TABLES);
   if (!(await hasKnownSchema(immutable(join(copy, ACCOUNTS_FILE))))) throw newerSchema(ACCOUNTS_FILE);
@@ -72,7 +80,7 @@ export async function checkRestorable(copy: string): Promise<Summary> {
   };
 }
 
-/** @returns why some users could not sign in after a restore; undefined if all could */
+/** Returns an error if the keyring cannot decrypt some accounts, and undefined otherwise. */
 export function flawOf({ accounts, unopenedAccounts }: Summary): BackupRefused | undefined {
   if (unopenedAccounts === 0) return undefined;
   return new BackupRefused(

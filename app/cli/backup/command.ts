@@ -1,4 +1,4 @@
-/** Defines the `picl-idp backup` and `picl-idp restore` commands. */
+/** Defines the `picl-idp backup` and `picl-idp restore` commands for a box (the single-host deployment). */
 
 import { Command } from 'commander';
 import { jsonOption } from '../options.ts';

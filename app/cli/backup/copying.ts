@@ -1,4 +1,4 @@
-/** Takes a consistent copy of a box's data while the box is running. */
+/** Takes a consistent copy of the data folder for `picl-idp backup`, while the services keep running. */
 
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, stat, writeFile } from 'node:fs/promises';

@@ -1,4 +1,4 @@
-/** Opens and checks the SQLite databases of a backup or of a stopped box. */
+/** Checks and recovers SQLite databases for `picl-idp backup` and `restore`. */
 
 import { existsSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
@@ -6,18 +6,22 @@ import { pathToFileURL } from 'node:url';
 import { isBusyError, isCorruptionError } from '../../storage/sql/dialect/sqlite.ts';
 import { quoted } from './manifest.ts';
 
-/** How long to wait for a process that outlived its box, and is shutting down. */
+/** SQLite's busy timeout. A service process that is still shutting down may hold a lock. */
 const BUSY_MS_MAX = 5000;
 
 /**
- * The name under which SQLite reads a private, closed copy without creating `-wal` and `-shm` files. It ignores an existing write-ahead log,
- * so it must never be used for a database of the data folder.
+ * Returns a URI with which SQLite opens the file as immutable, without creating `-wal` and `-shm` files.
+ * Use this only for a private copy that has no open connection. SQLite ignores the write-ahead log of an immutable
+ * file, so it would miss commits in the data folder's databases.
  */
 export function immutable(file: string): string {
   return `${pathToFileURL(file).href}?immutable=1`;
 }
 
-/** Runs SQLite's integrity check, which also compares indexes with their tables. @returns the first problem; undefined without one */
+/**
+ * Runs SQLite's integrity check, which also compares indexes with their tables.
+ * @returns the first problem, or undefined if the database is intact
+ */
 export function damageOf(file: string): string | undefined {
   try {
     using database = new DatabaseSync(file, { readOnly: true });
@@ -29,12 +33,15 @@ export function damageOf(file: string): string | undefined {
   }
 }
 
-/** Whether a database exists and is undamaged. @throws Error when that cannot be determined */
+/** Whether a database exists and passes the integrity check. @throws Error if the file cannot be read */
 export function isSound(file: string): boolean {
   return existsSync(file) && damageOf(file) === undefined;
 }
 
-/** Whether a database has these tables, and no view: reading a crafted view might never end. */
+/**
+ * Whether a database has all the named tables and no views. A backup is untrusted input, and a query on a crafted view
+ * could run forever.
+ */
 export function hasTables(file: string, names: readonly string[]): boolean {
   using database = new DatabaseSync(file, { readOnly: true });
   const found = database.prepare("SELECT type, name FROM sqlite_schema WHERE type IN ('table', 'view')").all();
@@ -42,8 +49,9 @@ export function hasTables(file: string, names: readonly string[]): boolean {
 }
 
 /**
- * Recovers a database after any kind of stop: closing the only connection moves the write-ahead log into the file.
- * @throws Error while another process has it open, such as a backup, or a storage service whose box was killed
+ * Checkpoints a write-ahead log left by an unclean shutdown. SQLite does this when the only connection closes.
+ * Corruption errors are ignored, because a restore must be able to replace a corrupt database.
+ * @throws Error if another process has the database open, such as a backup or an orphaned storage service
  */
 export function recoverDatabase(file: string): void {
   if (!existsSync(file)) return;

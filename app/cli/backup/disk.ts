@@ -1,10 +1,10 @@
-/** Checks free disk space and explains disk-full errors. */
+/** Checks free disk space and explains disk-full errors for `picl-idp backup` and `restore`. */
 
 import { statfs } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-/** `SQLITE_FULL` */
+/** SQLite's result code for a full disk. */
 const SQLITE_FULL = 13;
 
 /** @throws Error if the folder's disk has less than `bytes` free */

@@ -26,7 +26,8 @@ export async function withCleanup<Value>(cleanUp: () => void, step: () => Promis
       process.exit(128 + constants.signals[signal]);
     }
   };
-  // Not `once`: npx forwards a signal that the process group got too, and the second one must not stop the cleanup.
+  // Use `on` rather than `once`, because a signal can arrive twice: through the process group, and forwarded by npx.
+  // The second signal must not interrupt the cleanup.
   for (const signal of SIGNALS) process.on(signal, onSignal);
   try {
     return await step();
@@ -49,20 +50,21 @@ export async function withWorkFolder<Value>(target: string, step: (work: string)
 }
 
 /**
- * Removes the work folders of killed or crashed backups, because they hold copies of keys.
- * @param target the backup file to create. Its leftovers are recognized by name, and those of other backups by their
- * lock file.
+ * Removes the work folders of killed or crashed backups, because they hold copies of keys. A work folder is recognized
+ * by its lock file, or by a name derived from `target`.
+ * @param target the backup file to create
  */
 async function removeLeftovers(target: string): Promise<void> {
   const folder = dirname(target);
   for (const name of await readdir(folder)) {
     if (!WORK_FOLDER.test(name)) continue;
     const leftover = join(folder, name);
-    // The folder may be shared with other users, as /tmp is.
+    // Skip other users' entries, because the parent folder may be shared, like /tmp.
     const stats = await lstat(leftover).catch(ignoreMissing);
     if (stats?.isDirectory() !== true || stats.uid !== process.getuid?.()) continue;
     if (!name.startsWith(`.${basename(target)}.`) && !existsSync(join(leftover, `${WORK_LOCK}.writer`))) continue;
     try {
+      // Take the lock and release it immediately, to test whether it is free.
       lockForWriting(join(leftover, WORK_LOCK))();
     } catch {
       // The folder belongs to a running backup.
@@ -81,7 +83,9 @@ export function newBackupId(): string {
   return randomBytes(ID_BYTES).toString('hex');
 }
 
-/** Whether a backup was made of this folder, whose data is then at least as new as the backup. */
+/**
+ * Whether the backup with this id was made from this folder. If so, the folder's data is at least as new as the backup.
+ */
 export async function isBackupRecorded(folder: string, id: string): Promise<boolean> {
   // Match a substring rather than a line, because a power failure may have truncated the previous line.
   return (await readFile(join(folder, BACKUPS_FILE), 'utf8').catch(ignoreMissing))?.includes(id) === true;

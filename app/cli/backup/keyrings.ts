@@ -1,4 +1,7 @@
-/** Chooses the keyring of a restored box, by trying the folder's and the backup's on the accounts. */
+/**
+ * Chooses the encryption keyring for `picl-idp restore`. The candidates are the keyring in the data folder and the
+ * keyring in the backup, and each is tested by decrypting the accounts.
+ */
 
 import { join } from 'node:path';
 import type { SealingKeyring } from '../../domain/accounts/sealing.ts';
@@ -11,20 +14,24 @@ import { KEYRING, readSecretFile } from './secrets.ts';
 
 interface KeyringChoice {
   readonly from: 'folder' | 'backup';
-  /** Whether the folder's accounts can stay. */
+  /**
+   * Whether the keyring decrypts the data folder's accounts, which are newer than the backup. If so, the restore keeps
+   * them.
+   */
   readonly opensNewerAccounts: boolean;
   readonly warnings: readonly string[];
 }
 
-/** @returns undefined where it is missing or damaged */
+/** Reads a folder's keyring. @returns undefined if the keyring is missing or corrupt */
 export async function keyringIn(folder: string): Promise<SealingKeyring | undefined> {
   const secret = await readSecretFile(join(folder, KEYRING), keyringSecret);
   return secret && keyringOf(secret);
 }
 
 /**
- * Keeps newer accounts if either keyring decrypts them, so a lost keyring alone causes no rollback. Release 3c2abfa did
- * not verify its backups, which may lack the keyring or contain accounts that it cannot decrypt.
+ * Prefers a keyring that decrypts the data folder's newer accounts, so that losing only the keyring does not roll the
+ * accounts back. An older release (commit 3c2abfa) did not verify its backups, so a backup may lack the keyring or
+ * contain undecryptable accounts.
  * @throws BackupRefused if no keyring decrypts any account
  */
 export async function chooseKeyring(options: {
@@ -38,7 +45,8 @@ export async function chooseKeyring(options: {
     ...(own === undefined ? [] : [{ from: 'folder', keyring: own } as const]),
     ...(backedUp === undefined ? [] : [{ from: 'backup', keyring: backedUp } as const]),
   ];
-  // A keyring that was rotated since has all keys of the backup, and stays.
+  // If the folder's keyring has all of the backup's keys, as it does after a rotation, it is the only candidate.
+  // Otherwise try the backup's keyring first.
   const candidates = hasAllKeys(own, backedUp) ? keyrings.slice(0, 1) : keyrings.toReversed();
   const [preferred] = candidates;
   if (preferred === undefined) throw new BackupRefused(`it has no usable ${KEYRING}: put a copy into ${folder}`);
@@ -46,7 +54,7 @@ export async function chooseKeyring(options: {
   const opensNone = restored.count > 0 && restored.unopened.size === restored.count;
   for (const { from, keyring } of hasNewerAccounts ? candidates : []) {
     const { unopened } = decryptAccounts(join(folder, ACCOUNTS_FILE), keyring);
-    // Restoring cannot help an account that is also undecryptable in the backup.
+    // Tolerate accounts that are also undecryptable in the backup, because a rollback would not recover them.
     if ([...unopened].every((uid) => !opensNone && restored.unopened.has(uid)))
       return { from, opensNewerAccounts: true, warnings: warningsOn(unopened) };
   }

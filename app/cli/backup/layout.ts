@@ -1,4 +1,7 @@
-/** Resolves the real location of files in a data folder, any of which may be a symlink, a mount point or read-only. */
+/**
+ * Resolves the real location of the data folder's files for backup and restore. Any of them may be a symlink, a mount
+ * point or read-only.
+ */
 
 import { accessSync, constants, existsSync, lstatSync, readFileSync, readlinkSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
@@ -6,14 +9,20 @@ import { basename, dirname, join, resolve } from 'node:path';
 export const ACCOUNTS_FILE = 'accounts.sqlite';
 export const RECORDS_FILE = 'records.sqlite';
 export const DATABASES: readonly string[] = [ACCOUNTS_FILE, RECORDS_FILE];
-/** SQLite's files next to a database. They hold committed data, and corrupt any other database that they are put next to. */
+/**
+ * Suffixes of SQLite's auxiliary files. These files can hold committed data, and would corrupt a different database
+ * that took the original's place.
+ */
 export const SIDE_FILE_SUFFIXES = ['-wal', '-shm', '-journal'] as const;
 
 export function isLink(path: string): boolean {
   return lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
 }
 
-/** Resolves all symbolic links, also where the last parts of the path or of a link's target do not exist yet. */
+/**
+ * Resolves all symlinks in a path. Unlike `realpath`, this also works if the path or a link's target does not exist
+ * yet.
+ */
 export function realPathOf(path: string): string {
   try {
     return realpathSync.native(path);
@@ -48,7 +57,10 @@ function isWritable(path: string): boolean {
   }
 }
 
-/** A bind mount can have the device number of its parent, so only the mount table shows it. Only Linux mounts single files. */
+/**
+ * Looks the path up in Linux's mount table; only Linux can mount single files. Comparing device numbers would not work,
+ * because a bind mount can have the same device as its parent.
+ */
 function isMountPoint(real: string): boolean {
   const table = '/proc/self/mountinfo';
   if (!existsSync(table)) return false;

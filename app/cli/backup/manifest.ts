@@ -13,17 +13,17 @@ export const PLAIN_FOLDERS = ['secrets', 'https'] as const;
 /** The file that lists the ids of a data folder's backups, one per line. */
 export const BACKUPS_FILE = 'backups';
 export const MANIFEST_FILE = 'contents.json';
-/** A typical box has about 15 files. */
+/** The maximum number of files in a backup. A typical backup has about 15. */
 export const FILES_MAX = 256;
 /** The size limit for a secret, a certificate or the manifest. Services read secrets of up to 64 KiB. */
 const SMALL_FILE_BYTES_MAX = 262_144;
-/** Enough for the ids of 500,000 backups. */
+/** The size limit of `BACKUPS_FILE`, enough for 500,000 ids. */
 const BACKUPS_BYTES_MAX = 16_777_216;
 /** The format version. Increment it when older releases would misread a backup. */
 const FORMAT = 1;
 const QUOTED_CHARACTERS_MAX = 100;
 
-/** At most 100 characters, which fit into a tar header. */
+/** The paths that a backup may contain. They have at most 100 characters, the limit of a tar header. */
 const path = z.string().regex(/^(accounts\.sqlite|records\.sqlite|backups|(secrets|https)\/\w[\w.-]{0,91})$/);
 
 const manifestSchema = z.object({
@@ -50,7 +50,7 @@ export function bytesMaxOf(file: string): number | undefined {
   return file === MANIFEST_FILE || path.safeParse(file).success ? SMALL_FILE_BYTES_MAX : undefined;
 }
 
-/** Untrusted text, made safe for a terminal: short, quoted, and with escapes for everything but printable ASCII. */
+/** Makes untrusted text safe for a terminal: truncates it, quotes it and escapes everything except printable ASCII. */
 export function quoted(text: string): string {
   const escaped = (character: string) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`;
   return `"${text.slice(0, QUOTED_CHARACTERS_MAX).replace(/[^ -~]/g, escaped)}"`;

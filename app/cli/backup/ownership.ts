@@ -1,4 +1,7 @@
-/** Keeps the files that a backup or a restore creates usable by the service, also when root runs the command. */
+/**
+ * Sets the ownership of files that a backup or restore creates, so that the service can use them even if root ran the
+ * command.
+ */
 
 import { chmodSync, existsSync, lchownSync, mkdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -11,19 +14,20 @@ const STICKY_BIT = 0o1000;
 export interface Owner {
   readonly uid: number;
   readonly gid: number;
-  /** The service's user is unknown, and has access through the group of a group-writable volume. */
+  /** True if the service's uid is unknown, and the service accesses a group-writable volume through its group. */
   readonly isGroup: boolean;
 }
 
 /**
- * Finds the user that the service runs as. A volume often belongs to root while the files in it belong to the service.
- * @returns undefined where the user of this process is the right owner: it is not root, or the service runs as root
+ * Finds the user that the service runs as. The databases are checked first, because a volume often belongs to root
+ * while its files belong to the service.
+ * @returns undefined if no chown is needed, because this process is not root or the service also runs as root
  */
 export function ownerOf(folder: string): Owner | undefined {
   if (!isRoot()) return undefined;
   if (!existsSync(folder)) return ownerOf(dirname(folder));
   const { gid, mode } = statSync(folder);
-  // A shared folder, such as /tmp, says nothing about the service.
+  // The owner of a shared folder, such as /tmp, does not identify the service's user.
   if ((mode & STICKY_BIT) !== 0) return undefined;
   const databases = DATABASES.flatMap((name) => statSync(join(folder, name), { throwIfNoEntry: false }) ?? []);
   const owner = databases.find(({ uid }) => uid !== 0) ?? ownerOfFolder(folder);
@@ -32,8 +36,9 @@ export function ownerOf(folder: string): Owner | undefined {
 }
 
 /**
- * Whether a backup or a restore may not write a file of the data folder. Root writes through a link only to where the service could write too:
- * the service's user may have created the link.
+ * Whether a backup or restore must treat a file in the data folder as read-only. Root follows a symlink only if the
+ * service could also write to its target. Otherwise the service's user could plant a link to make root overwrite any
+ * file.
  */
 export function isReadOnly(folder: string, name: string): boolean {
   const real = realPathOf(join(folder, name));
@@ -45,7 +50,7 @@ export function isReadOnly(folder: string, name: string): boolean {
     .some(({ uid, mode }) => (uid !== 0 && uid === owner.uid) || (mode & (GROUP_WRITE | STICKY_BIT)) === GROUP_WRITE);
 }
 
-/** @throws Error for a file that {@link isReadOnly} */
+/** @throws Error if {@link isReadOnly} is true for the file */
 export function refuseReadOnly(folder: string, name: string): void {
   if (isReadOnly(folder, name))
     throw new Error(
@@ -53,7 +58,11 @@ export function refuseReadOnly(folder: string, name: string): void {
     );
 }
 
-/** @param isSecret secrets are replaced and never written in place, so the group only needs to read them */
+/**
+ * Changes a path's owner, and grants group access if the service relies on it.
+ * @param isSecret makes the file read-only for the group. That suffices, because secrets are replaced rather than
+ * written in place.
+ */
 export function giveTo(owner: Owner | undefined, path: string, { isSecret = false } = {}): void {
   if (owner === undefined) return;
   lchownSync(path, owner.uid, owner.gid);

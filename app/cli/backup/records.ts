@@ -17,10 +17,11 @@ const SYNC_ID_BYTES = 9;
 interface RestoredRecords {
   /** The records database from the backup. */
   readonly file: string;
-  /** The folder's current records database, or undefined if it is lost or belongs to another box. */
+  /** The data folder's current records database, or undefined if it is lost or belongs to another deployment. */
   readonly newerFile: string | undefined;
   /**
-   * Whether the folder's accounts are kept. They reflect every change of the storage node's address since the backup.
+   * Whether the restore keeps the data folder's accounts. Those accounts already reflect any change of the storage
+   * node's URL since the backup.
    */
   readonly keepsAccounts: boolean;
   /** The uids whose data is still needed. */
@@ -31,6 +32,8 @@ interface RestoredRecords {
 
 /**
  * Merges newer state into the restored database, advances its timestamps and replaces its sync ids.
+ * In the SQL, `main` is the backup and `newer` is the current database. The temporary table `needed` lists `users`, and
+ * `kept` lists the users whose current state takes precedence over the backup.
  * @returns the number of users who get no data back because they deleted it after the backup
  * @throws RecordsRefused if a newer release wrote the records
  */
@@ -48,9 +51,11 @@ export function prepareRestoredRecords({ file, newerFile, keepsAccounts, users, 
     const deleted = hasNewer ? Number(database.prepare(FIND_DELETED).run().changes) : 0;
     database.exec(DROP_USERS);
     if (hasNewer && keepsAccounts) {
-      // A former address may belong to another node by now, whose users the next start would move to this one.
+      // Drop the backup's list of this node's URLs. A former URL may now belong to another node, and the next start
+      // would take over that node's users.
       database.exec('DELETE FROM main.addresses WHERE EXISTS (SELECT 1 FROM newer.addresses)');
-      // Keep the revocations of accounts that were deleted or reset since, because their tokens may not have expired.
+      // Keep the revocations of accounts that were deleted or reset after the backup, because their tokens may not have
+      // expired.
       database.exec('INSERT OR IGNORE INTO main.revokedUsers SELECT * FROM newer.revokedUsers');
     }
     if (hasNewer) database.exec(COPY_TIMESTAMPS);
@@ -80,8 +85,8 @@ const DROPPED = 'uid IN (SELECT uid FROM kept) OR uid NOT IN (SELECT uid FROM ne
 const DROP_USERS = `INSERT INTO main.deletedCollections (number) SELECT number FROM main.collections WHERE ${DROPPED};
   DELETE FROM main.collections WHERE ${DROPPED}`;
 /**
- * Carries over the service's addresses and each user's latest timestamp, so no timestamp is reused even if the clock is
- * behind.
+ * Carries over the storage service's URLs and each user's latest timestamp, so no timestamp is reused even if the clock
+ * is behind.
  */
 const COPY_TIMESTAMPS = `INSERT OR REPLACE INTO main.addresses (address) SELECT address FROM newer.addresses ORDER BY newer.addresses.rowid;
   INSERT INTO main.users (uid, modified) SELECT uid, modified FROM newer.users WHERE true

@@ -1,11 +1,12 @@
 /**
- * Atomically replaces the files of a data folder with restored ones, even if the process is killed.
+ * Atomically replaces the files of a data folder for `picl-idp restore`, even if the process is killed.
  *
  * The new files are staged in `restore.PID`. Renaming that folder to `restore.ready` commits the restore. The files are
- * then installed by idempotent steps, so the next process that opens the data folder (the box or another restore) can
- * complete an interrupted restore. Symlinks and mounts are preserved, because each file is installed at its real path.
- * A symlinked database is staged next to its target, on the disk that has space for it, and linked from the staging
- * folder.
+ * then installed by idempotent steps, so the next server start or restore can complete an interrupted restore. The old
+ * files are moved aside rather than deleted.
+ *
+ * Symlinks and mounts are preserved, because each file is installed at its real path. A symlinked database is staged in
+ * an external folder next to its target, on the disk that has space for it, and is linked from the main staging folder.
  *
  * All operations are synchronous, so that a signal handler never runs between two steps.
  */
@@ -116,7 +117,8 @@ function installAll(folder: string): readonly string[] {
       const [source, destination] = [realPathOf(staged), realPathOf(join(folder, name))];
       if (!existsSync(dirname(source))) throw new Error(`${dirname(source)} is missing: mount its volume`);
       if (existsSync(source)) {
-        // Root may be completing a restore that the service's user has staged.
+        // Check the paths again, because root may be completing a restore that the service's less privileged user
+        // staged.
         for (const path of [name, join(READY, name)]) refuseReadOnly(folder, path);
         install({ source, destination, aside: asideOf(ready, name) });
       }
@@ -136,11 +138,12 @@ function installAll(folder: string): readonly string[] {
   }
 }
 
-/** Moves the old file aside, with SQLite's side files, and then the new one into its place. */
+/** Moves the old file and its SQLite auxiliary files to `aside`, then moves the new file into place. */
 function install({ source, destination, aside }: Record<'source' | 'destination' | 'aside', string>): void {
   for (const parent of [dirname(aside), dirname(destination)]) makeFolder(parent, undefined);
   const isInPlace = writeMethodOf(destination) === 'overwrite';
-  // The old file goes aside last. Once it is there, whatever is at the destination is left from an interrupted attempt.
+  // The old file is moved after its auxiliary files. If it is already at `aside`, anything at the destination is left
+  // over from an interrupted attempt.
   const isAside = existsSync(aside);
   for (const suffix of SIDE_FILE_SUFFIXES) {
     if (!existsSync(destination + suffix)) continue;
@@ -195,7 +198,7 @@ function moveInPlace(from: string, to: string): void {
   flushToDisk(dirname(from));
 }
 
-/** Renames the folder of replaced files, unless it has none. @returns its new path, if any */
+/** Moves the folder of replaced files out of the staging folder, unless it is empty. @returns its new path, if any */
 function keepReplaced(staging: string, kept: string): readonly string[] {
   const replaced = join(staging, REPLACED);
   if (!existsSync(replaced) || filesBelow(replaced).length === 0) return [];
@@ -203,7 +206,10 @@ function keepReplaced(staging: string, kept: string): readonly string[] {
   return [kept];
 }
 
-/** Side files are never installed: release 3c2abfa staged an empty write-ahead log without its database. */
+/**
+ * Lists the files to install. SQLite's auxiliary files are excluded, because an older release (commit 3c2abfa) could
+ * stage an empty write-ahead log without its database.
+ */
 function stagedFiles(staging: string): readonly string[] {
   const sideFiles = DATABASES.flatMap((name) => SIDE_FILE_SUFFIXES.map((suffix) => name + suffix));
   return filesBelow(staging).filter((name) => !name.startsWith(`${REPLACED}/`) && !sideFiles.includes(name));

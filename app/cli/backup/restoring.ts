@@ -1,5 +1,6 @@
 /**
- * Implements `picl-idp restore`: validates a backup and installs it atomically, without reviving revoked credentials.
+ * Implements `picl-idp restore` for a box (the single-host deployment): validates a backup and installs it atomically,
+ * without reviving revoked credentials.
  */
 
 import { existsSync, statSync } from 'node:fs';
@@ -77,7 +78,7 @@ async function restoreInto(
       await checkDatabases(staging);
       for (const name of DATABASES) recoverDatabase(join(folder, name));
       const prepared = await prepare(staging, { folder, contents });
-      // The handler of a signal that arrived during the synchronous steps runs here, before the commit.
+      // This `await` also lets a signal that arrived during the synchronous steps be handled before the commit.
       await checkSpaceForMounted(folder, staging);
       const replaced = [...replaceData(folder, staging), ...replacedEarlier];
       return { folder, madeAt: new Date(contents.madeAt).toISOString(), ...prepared, replaced };
@@ -130,7 +131,8 @@ async function prepare(
   const now = Date.now();
   const [accountsFile, recordsFile] = [join(folder, ACCOUNTS_FILE), join(folder, RECORDS_FILE)];
   const stagedAccounts = realPathOf(join(staging, ACCOUNTS_FILE));
-  // The folder is newer than the backup, unless it has been replaced with an older copy.
+  // A folder that lists the backup's id is at least as new as the backup. A folder that was replaced with an older copy
+  // does not list it.
   const isNewer = await isBackupRecorded(folder, contents.id);
   const hasNewerAccounts = isNewer && (await isSameStore(accountsFile, immutable(stagedAccounts)));
   const keyring = await chooseKeyring({ staging, folder, hasNewerAccounts });
@@ -170,7 +172,10 @@ function rollbackWarnings(
   ];
 }
 
-/** Checks for space in advance, because a database that is a mount point is copied aside after the commit. */
+/**
+ * Checks for free space before the commit. A database that is a mount point cannot be renamed, so its old version has
+ * to be copied afterwards.
+ */
 async function checkSpaceForMounted(folder: string, staging: string): Promise<void> {
   const replaced = DATABASES.filter((name) => existsSync(join(staging, name))).map((name) => join(folder, name));
   const mounted = replaced.filter((file) => writeMethodOf(file) === 'overwrite');

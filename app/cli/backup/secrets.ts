@@ -62,9 +62,10 @@ async function stageSigningSecret({
 }: SecretsOptions): Promise<Omit<StagedSecrets, 'lostSecrets'>> {
   const own = await readSecretFile(join(folder, SIGNING_SECRET), signingSecretSchema);
   const backedUp = await readSecretFile(join(staging, SIGNING_SECRET), signingSecretSchema);
-  // The metrics key never changes: a different one was created after a loss, or belongs to another box.
+  // The metrics key never changes, so it identifies the secret. If the keys differ, the folder's secret was regenerated
+  // after a loss or belongs to another deployment.
   const isOwnValid = own !== undefined && own.metricsKey === (backedUp ?? own).metricsKey;
-  // Node secrets that were rotated after the backup stay rotated.
+  // Prefer the folder's secret, so that a restore does not undo rotations made after the backup.
   if (isOwnValid && (isNewer || backedUp === undefined || isReadOnly(folder, SIGNING_SECRET))) {
     unstage(staging, SIGNING_SECRET);
     const mayBeOld = !isNewer && backedUp !== undefined;
@@ -76,11 +77,14 @@ async function stageSigningSecret({
   return { oldNodeSecrets: [], warnings: [warning] };
 }
 
-/** Unstages the remaining files that the folder keeps. @returns those that it keeps only because they are read-only */
+/**
+ * Unstages each remaining file whose current version stays in the data folder.
+ * @returns the files that stay only because they are read-only
+ */
 async function stageOtherFiles({ staging, folder, areKept }: SecretsOptions): Promise<readonly string[]> {
   const secrets = (await filesIn(staging, 'secrets')).filter((name) => name !== KEYRING && name !== SIGNING_SECRET);
   const certificate = await filesIn(staging, 'https');
-  // A certificate and its key belong together.
+  // Keep the folder's HTTPS files only if all of them exist, because a certificate must match its key.
   const hasCertificate = certificate.every((name) => existsSync(join(folder, name)));
   const readOnly: string[] = [];
   for (const name of [...secrets, ...certificate]) {
@@ -101,9 +105,9 @@ function readOnlyWarning(name: string): string {
 }
 
 /**
- * Flags the restored node secrets, which may have been rotated after a leak. The box rotates the secret of its built-in
- * storage service at the next start, when it knows that service's address.
- * @returns the node addresses, or none if there is only the built-in service
+ * Writes a marker that the node secrets come from a backup. They may have leaked and been rotated since. The next
+ * server start rotates the secret of the built-in storage service, once that service's URL is known.
+ * @returns the node URLs, or none if there is only the built-in service
  */
 async function markOldNodeSecrets(
   staging: string,

@@ -15,7 +15,7 @@ export interface ArchiveSource {
   readonly stream: Readable;
 }
 
-/** The caller destroys the stream. */
+/** Opens a backup for reading. The caller must destroy the stream. */
 export async function openSource(file: string): Promise<ArchiveSource> {
   if (file === PIPE) {
     if (process.stdin.isTTY) throw new Error('standard input is a terminal: pipe a backup into it, or name a file');
@@ -36,10 +36,13 @@ export function refuseTerminalOutput(): void {
     throw new Error('standard output is a terminal: redirect it to a file or a program, or name a file');
 }
 
-/** Waits for every write, so that a reader that exits early is an error. @returns the number of bytes */
+/**
+ * Writes the archive to stdout. Each write is awaited, so the backup fails if the reading process exits early.
+ * @returns the number of bytes written
+ */
 export async function writeToStandardOutput(archive: AsyncIterable<Buffer>): Promise<number> {
   const { stdout } = process;
-  // The callback of the write gets the same error.
+  // Ignore the event, because the write callback receives the same error.
   stdout.on('error', () => undefined);
   let bytes = 0;
   for await (const chunk of archive) {

@@ -5,19 +5,20 @@ import { BackupRefused, NOT_A_BACKUP, quoted } from './manifest.ts';
 const BLOCK_BYTES = 512;
 /** Two empty blocks end an archive. */
 export const TAR_END = Buffer.alloc(2 * BLOCK_BYTES);
+/** Byte offsets of the header fields. */
 const NAME = [0, 100] as const;
 const SIZE = [124, 136] as const;
 const CHECKSUM = [148, 156] as const;
 const TYPE = 156;
 const MAGIC = [257, 263] as const;
 const PREFIX = [345, 500] as const;
-/** The largest size that fits into 11 octal digits. Larger ones are binary, as GNU tar writes them. */
+/** The largest size that fits into 11 octal digits. Larger sizes use GNU tar's binary encoding. */
 const OCTAL_SIZE_MAX = 8 ** 11 - 1;
 const BINARY_SIZE_MARK = 0x80;
 const EXTENSION_BYTES_MAX = 16_384;
-/** Counts folders and extension headers too. */
+/** The maximum number of headers in an archive, including folders and extension headers. */
 const HEADERS_MAX = 4096;
-/** `tar` pads an archive to its record size, 10 KiB by default. */
+/** The maximum padding after the last entry. `tar` pads an archive to its record size, 10 KiB by default. */
 const TRAILING_BYTES_MAX = 1_048_576;
 const TYPE_NAMES = new Map([
   ['1', 'a hard link'],
@@ -63,6 +64,7 @@ export async function* readTar(source: AsyncIterable<Buffer>): AsyncGenerator<Ta
     const header = await reader.bytes(BLOCK_BYTES);
     if (header.every((byte) => byte === 0)) return await reader.skipRest(TRAILING_BYTES_MAX);
     const { type, name, size } = parseHeader(header, extension);
+    // Entry types: `0` is a regular file, `5` a folder, `x` a pax header and `L` a GNU long name.
     extension = type === 'x' || type === 'L' ? await readExtension(reader, { type, size }) : {};
     if (type === '0') yield { name, size, content: reader.chunks(size) };
     await reader.bytes(tarPadding(size).length);

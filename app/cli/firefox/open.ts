@@ -43,7 +43,8 @@ const HOW_TO_INSTALL: Readonly<Partial<Record<NodeJS.Platform, string>>> = {
 };
 
 /**
- * Finds the box through its data folder. Without `--data`, falls back to the default URL.
+ * Finds the local box (the single-host deployment) through its data folder. Without `--data`, falls back to the default
+ * URL.
  * @throws Error that explains the fix.
  */
 async function findBox(

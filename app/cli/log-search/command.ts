@@ -7,7 +7,7 @@ import { addLinesOptions, countOption, type FindOptions, type LinesOptions, maxO
 import type { LineSource } from './source.ts';
 
 export interface FilesOptions {
-  /** Data folder of a box. */
+  /** The data folder of a box (the single-host deployment). */
   readonly data: string;
   /** Log directory to search instead of the box's. */
   readonly files?: string;

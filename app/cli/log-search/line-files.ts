@@ -1,4 +1,4 @@
-/** Searches local log files, such as a box's logs or those under `/var/log/picl-idp`. */
+/** Searches local log files for `picl-idp logs`, for example in a data folder or under `/var/log/picl-idp`. */
 
 import type { Stats } from 'node:fs';
 import { open, readdir, stat } from 'node:fs/promises';
@@ -74,7 +74,7 @@ async function* followFiles(folder: string, criteria: Criteria, signal: AbortSig
       const offset = offsets.get(path) ?? 0;
       if (stats.size <= offset) continue;
       const take = ifMatching(criteria, (line) => lines.push(line));
-      // Data after the offset was written since the last poll.
+      // Data after the offset was written since the last poll, so that time serves for lines without a timestamp.
       const before = offset === 0 ? undefined : polledAt;
       offsets.set(path, await readFrom(path, { offset, before, take }));
     }
@@ -100,7 +100,7 @@ async function filesIn(folder: string): Promise<readonly string[]> {
 /** Lists the files modified at or after `since`. */
 async function filesSince(folder: string, since: number): Promise<readonly { path: string; stats: Stats }[]> {
   const paths = await filesIn(folder);
-  // The cleaner may delete a file concurrently.
+  // Log cleanup may delete a file concurrently.
   const files = await Promise.all(
     paths.map(async (path) => ({ path, stats: await stat(path).catch(() => undefined) })),
   );
@@ -138,7 +138,7 @@ function createLineParser(path: string, begunAt: number): (text: string) => Line
   const folder = basename(dirname(path));
   let before = begunAt;
   return (text) => {
-    // Lines that are not JSON are Cassandra's, or the last output of a process.
+    // Lines that are not JSON come from Cassandra, or are the final output of an exiting process.
     const members: Line['members'] = readJsonLine(text) ?? { ...readTextLine(text, undefined) };
     const { time, service, role = service ?? folder } = members;
     const writtenAt = new Date(fieldText(time)).getTime();

@@ -8,6 +8,7 @@ export interface Line {
   readonly writtenAt: number;
   /** The raw line from the file or from OpenSearch. */
   readonly text: string;
+  /** The parsed fields of the line. */
   readonly members: LogObject;
 }
 

@@ -1,4 +1,4 @@
-/** Options of `picl-idp logs find` and `tail`, shared by boxes and AWS environments. */
+/** Options of `picl-idp logs find` and `tail`, for both local log files and AWS environments. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { AGENT_FIELDS, LINE_FIELDS, LOGGER_FIELDS, type LogField } from '../../platform/log-fields.ts';

@@ -8,8 +8,10 @@ import { command } from './command.ts';
 const BLOCK_BYTES = 4096;
 const MEBIBYTE = 1_048_576;
 /**
- * XFS starts each allocation group with a copy of its superblock. EBS sizes are whole GiB, so with 4, 8, 16 or 32 groups several copies are
- * at multiples of this, even after the volume has grown. So are the backup superblocks of ext4 and Btrfs. That is 16 reads per GiB.
+ * The distance between sampled blocks, which gives 16 reads per GiB.
+ * It is chosen to hit backup superblocks. XFS starts each allocation group with one, and EBS sizes are whole GiB. With
+ * 4, 8, 16 or 32 groups, several therefore lie at multiples of 64 MiB, even after the volume has grown. The backup
+ * superblocks of ext4 and Btrfs also lie at such multiples.
  */
 const STRIDE_BYTES = 64 * MEBIBYTE;
 const ZERO_BLOCK = Buffer.alloc(BLOCK_BYTES);
@@ -21,13 +23,13 @@ export interface ByteRange {
 }
 
 /**
- * The parts of a device that are sampled, in ascending order: its first and last MiB, which hold the headers of file systems, partition
- * tables, RAID and LUKS, and one block at each position where a file system may keep a backup superblock.
+ * Returns the ranges to sample, in ascending order. The first and last MiB hold the headers of file systems, partition
+ * tables, RAID and LUKS. Between them, one block is sampled wherever a file system may keep a backup superblock.
  */
 export function sampledRanges(deviceBytes: number): readonly ByteRange[] {
   const lastMebibyte = deviceBytes - MEBIBYTE;
   const strides = Array.from({ length: Math.ceil(deviceBytes / STRIDE_BYTES) }, (_, index) => index * STRIDE_BYTES);
-  // The default allocation groups of XFS, on a device of any size.
+  // By default XFS has four allocation groups, so also sample the start of each quarter of the device.
   const quarters = [1, 2, 3].map((index) => index * Math.ceil(deviceBytes / BLOCK_BYTES / 4) * BLOCK_BYTES);
   const blocks = [...new Set([...strides, ...quarters])]
     .filter((offset) => offset >= MEBIBYTE && offset < lastMebibyte)
@@ -37,8 +39,9 @@ export function sampledRanges(deviceBytes: number): readonly ByteRange[] {
 }
 
 /**
- * Looks for a sampled block that was written to. EBS returns zeros or, on an encrypted volume, pseudorandom bytes for an unwritten block.
- * Metadata is neither: it compresses. Encrypted data without any header is indistinguishable from an unwritten block.
+ * Finds a sampled block that has been written to. For an unwritten block, EBS returns zeros, or pseudorandom bytes if
+ * the volume is encrypted. A block that is nonzero and compressible, as metadata is, must therefore have been written.
+ * Encrypted data without any header cannot be detected.
  * @returns the block's offset in bytes, or undefined if every sample looks unwritten.
  * @throws AttachError DEVICE_UNREADABLE, because a block that cannot be read may hold data.
  */

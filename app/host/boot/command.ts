@@ -1,4 +1,4 @@
-/** Runs system commands. */
+/** Runs system commands, such as `mount` and `blkid`, while an instance boots. */
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';

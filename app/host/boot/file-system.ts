@@ -58,12 +58,13 @@ export async function ensureFileSystem(device: string): Promise<boolean> {
     return false;
   }
   const found = Object.entries(signatures).map(([name, value]) => `${name}=${value}`);
-  // An Atari partition table has no magic number, so random bytes sometimes pass for one. The samples detect a real one.
+  // An Atari partition table has no magic number, so `blkid` sometimes reports one in random bytes. Ignore that
+  // signature: block sampling still detects a real table.
   const isAtari = found.join() === 'PTTYPE=atari';
   if (found.length > 0 && !isAtari) throw notBlank(device, `blkid found ${found.join(' ')}`);
   const written = await findWrittenBlock(device);
   if (written !== undefined) throw notBlank(device, `the block at byte ${written} is neither zeros nor random`);
-  // -K: do not discard blocks. -f turns off the signature check of mkfs, which would find the same partition table.
+  // -K: do not discard blocks. -f: skip the signature check of mkfs, which would report the same false Atari table.
   await command(`mkfs.${FILE_SYSTEM}`, ['-q', '-K', ...(isAtari ? ['-f'] : []), device]);
   return true;
 }
@@ -77,8 +78,8 @@ function notBlank(device: string, reason: string): AttachError {
 }
 
 /**
- * Rejects an unfinished file system instead of reformatting it. Backup superblocks keep the in-progress flag, so a file
- * system with data also has the flag if its superblock was restored from a backup.
+ * Throws if mkfs did not finish. Reformatting would be unsafe: backup superblocks keep the in-progress flag, so a file
+ * system with data also has the flag if its superblock was restored from a backup superblock.
  */
 async function checkComplete(device: string): Promise<void> {
   const [inProgress] = await readRange(device, XFS_IN_PROGRESS);

@@ -1,6 +1,6 @@
 /**
- * Records the snapshot that a volume was restored from. The volume's contents do not show this, so it is stored in a
- * file next to the mount point.
+ * Records the snapshot that an EBS volume was restored from. The volume's contents do not reveal the snapshot, so its
+ * id is stored in a file next to the mount point.
  */
 
 import { existsSync } from 'node:fs';

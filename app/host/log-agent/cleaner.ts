@@ -1,4 +1,7 @@
-/** Deletes log segments that are past retention, and the oldest segments when a size or count limit is exceeded. */
+/**
+ * Deletes an instance's log files (segments) that are past retention, and the oldest segments when a size or count
+ * limit is exceeded. A segment is "sent" once the log agent has shipped all of it.
+ */
 
 import { createReadStream } from 'node:fs';
 import { rm, statfs, truncate } from 'node:fs/promises';
@@ -8,13 +11,15 @@ import { readSegments, type Segment } from './segments.ts';
 
 /** Sent segments are retained so that operators can read them on the instance while OpenSearch is down. */
 const SENT_RETENTION_MS = 86_400_000;
-/** Limit for all services together: one hour at 1,000 lines per second and 500 bytes per line. */
+/** The maximum total size of all services' segments: one hour at 1,000 lines per second and 500 bytes per line. */
 const BYTES_MAX = 2 * 2 ** 30;
-/** A crash-looping service creates about 14,000 segments a day. */
+/**
+ * The segment count above which sent segments are deleted. A crash-looping service creates about 14,000 segments a day.
+ */
 const SEGMENTS_MAX = 1000;
 /**
- * Allows ten hours of a crash loop. The agent keeps every segment open, and cannot send segments beyond its file
- * descriptor limit.
+ * The segment count above which even unsent segments are deleted, enough for ten hours of a crash loop. The agent keeps
+ * every segment open, and cannot send segments beyond its file descriptor limit.
  */
 const UNSENT_SEGMENTS_MAX = 7500;
 /** Minimum fraction of the disk to keep free. A full disk endangers the whole instance. */
@@ -71,7 +76,7 @@ export async function cleanLogs({ folders, log, now, hasAgent, disk }: CleanerDe
   if (lostLines > 0) log.error({ lostLines }, 'deleted unsent log lines to free disk space');
 }
 
-/** Tolerates a missing file, because a box also deletes its own old logs. */
+/** Tolerates a missing file, because a box (the single-host deployment) also deletes its own old logs. */
 async function deleteFile(path: string): Promise<void> {
   try {
     // Truncate first: the agent may hold the file open while the routers are down, so unlinking would free no space.

@@ -1,4 +1,4 @@
-/** Settings of the log agent. */
+/** Settings of the log agent, the rsyslogd process that ships an instance's logs to the log routers. */
 
 import * as z from 'zod';
 import { type Environment, readConfig, regionName, secretReference, text } from '../../platform/config.ts';

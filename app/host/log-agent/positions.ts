@@ -1,4 +1,7 @@
-/** Reads and rewinds rsyslogd's imfile state files, which hold the read offset of each log segment. */
+/**
+ * Reads and rewinds the imfile state files of rsyslogd, the log agent. Each state file holds the read offset of one log
+ * file (segment).
+ */
 
 import { existsSync } from 'node:fs';
 import { open, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises';

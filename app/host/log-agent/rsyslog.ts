@@ -7,7 +7,10 @@ import type { LogFolders } from './folders.ts';
 export const WINDOW_LINES = 128;
 /** Longer lines are truncated. */
 const LINE_BYTES_MAX = 65_536;
-/** Fits the longest line even if JSON escapes every character as six bytes. A truncated frame would be invalid JSON. */
+/**
+ * The maximum size of a RELP frame. It fits the longest line even if JSON escapes every character as six bytes, because
+ * a truncated frame would be invalid JSON.
+ */
 const FRAME_BYTES_MAX = 6 * LINE_BYTES_MAX + 4096;
 
 /** Metadata added to every log line of an instance. */

@@ -10,8 +10,8 @@ import { readSegments } from './segments.ts';
 /** The agent's unit writes this file, and systemd deletes it when the unit stops. */
 const PROCESS_ID_FILE = 'process-id';
 /**
- * Every service logs at least once a minute. While all routers are down, the agent restarts at this interval, which
- * does not duplicate lines.
+ * The time without progress after which the agent counts as stalled. Every service logs at least once a minute. While
+ * all log routers are down, the agent restarts at this interval; those restarts do not duplicate lines.
  */
 const STALL_TIMEOUT_MS = 600_000;
 

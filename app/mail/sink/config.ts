@@ -1,4 +1,4 @@
-/** The mail sink's configuration schema. */
+/** Configuration schema of the mail sink, a test SMTP server that captures email and shows it in a web inbox. */
 
 import * as z from 'zod';
 import { type Environment, hostname, logLevel, port, readConfig } from '../../platform/config.ts';

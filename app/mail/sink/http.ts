@@ -1,4 +1,4 @@
-/** The mail sink's HTTP server: a JSON mailbox API and a web inbox. */
+/** The HTTP server of the mail sink, which captures email for testing: a JSON mailbox API and a web inbox. */
 
 import type { FastifyInstance } from 'fastify';
 import { createHttpServer, registerProbes } from '../../platform/http-server.ts';

@@ -1,4 +1,7 @@
-/** The mail sink's in-memory mailboxes, bounded by message count, size and age. */
+/**
+ * In-memory mailboxes of the mail sink, which captures email for testing. They are bounded by message count, size and
+ * age.
+ */
 
 export interface SinkMail {
   readonly id: string;
@@ -33,7 +36,7 @@ const AGE_MS_MAX = 24 * 3_600_000;
 export function createMailboxes(now: () => number): Mailboxes {
   const boxes = new Map<string, SinkMail[]>();
   const all = new Map<string, SinkMail>();
-  /** The mailboxes to which each mail was delivered, so that removing it does not scan all of them. */
+  /** The mailboxes to which each message was delivered, so that removing a message needs no scan of all mailboxes. */
   const keysOfMail = new WeakMap<SinkMail, readonly string[]>();
   const waiting = new Map<string, Set<() => void>>();
 
@@ -90,7 +93,7 @@ export function createMailboxes(now: () => number): Mailboxes {
     clear: (localPart) => {
       const cleared = messages(localPart);
       boxes.delete(keyOf(localPart));
-      // A message that is still in another mailbox stays counted, so that it expires.
+      // Keep tracking a message that is still in another mailbox, so that it is eventually evicted.
       const isKept = (mail: SinkMail) => keysOfMail.get(mail)?.some((key) => boxes.get(key)?.includes(mail));
       for (const mail of cleared) if (!isKept(mail)) remove(mail);
     },

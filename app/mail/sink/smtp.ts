@@ -9,7 +9,10 @@ import type { Mailboxes, SinkMail } from './mailboxes.ts';
 const MESSAGE_BYTES_MAX = 1_048_576;
 /** The minimum that a server must accept. @see RFC 5321, 4.5.3.1.8 */
 const RECIPIENTS_MAX = 100;
-/** A dbwriter keeps up to 5 connections, and two regions can have 100 dbwriters each. */
+/**
+ * The maximum number of connections. Each dbwriter (the service that sends email) keeps up to 5, and two regions can
+ * have 100 dbwriters each.
+ */
 const CLIENTS_MAX = 1024;
 const SOCKET_TIMEOUT_MS = 60_000;
 
@@ -48,7 +51,11 @@ export function createSmtpSink({ mailboxes, log }: { mailboxes: Mailboxes; log: 
   return server;
 }
 
-/** @returns undefined for a message that is too large. Its bytes are read and discarded: the server's own limit only sets a flag. */
+/**
+ * Reads and parses a message. Excess bytes are discarded here, because the `size` option of smtp-server only sets a
+ * flag.
+ * @returns undefined if the message is too large
+ */
 async function readBounded(stream: AsyncIterable<Buffer>): Promise<SinkMail | undefined> {
   const chunks: Buffer[] = [];
   let bytes = 0;

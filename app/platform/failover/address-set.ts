@@ -1,4 +1,7 @@
-/** The addresses of a host name: follows DNS, drops and restores addresses, and chooses one for each request. */
+/**
+ * Tracks the IP addresses of a host name for the failover connection pool, and chooses an address for each request. The
+ * set follows DNS. A failing address is dropped (marked unhealthy), and is restored when a health probe succeeds.
+ */
 
 import { isIP } from 'node:net';
 import { Address, type AddressOptions } from './address.ts';
@@ -14,18 +17,19 @@ interface AddressSetOptions extends Omit<AddressOptions, 'onProbed'> {
   readonly resolve: (hostname: string) => Promise<readonly string[]>;
   readonly probeEveryMs: number;
   readonly onEvent: (event: AddressEvent) => void;
-  /** An address was dropped or has left DNS. */
+  /** Called when an address is dropped or disappears from DNS. */
   readonly onLost: (address: Address) => void;
-  /** A probe or a lookup has ended, so `choose` may have another result. */
+  /** Called after each probe or DNS lookup, because `choose` may then return a different result. */
   readonly onChange: () => void;
-  /** A lookup failed, and no address is known. */
+  /** Called when a DNS lookup fails and no address is known yet. */
   readonly onUnresolved: (error: Error) => void;
 }
 
 export interface AddressSet {
   /**
-   * The healthy address with the fewest requests in flight. If none is healthy, the one that responded last.
-   * @param needsProof whether the address must have responded recently, if there is a choice.
+   * Returns the healthy address with the fewest requests in flight. If none is healthy, returns the address that
+   * responded most recently.
+   * @param needsProof if several addresses are healthy, considers only those that have responded recently.
    * @returns undefined if the request must wait for `onChange`, or if all addresses are excluded.
    */
   choose(excluded: readonly Address[], needsProof: boolean): Address | undefined;
@@ -37,7 +41,7 @@ export interface AddressSet {
   close(): Promise<void>;
 }
 
-/** A load balancer's name has at most eight. */
+/** The maximum number of addresses to track. A load balancer's DNS name has at most eight. */
 const ADDRESSES_MAX = 16;
 const PROBE_INTERVALS_PER_LOOKUP = 5;
 
@@ -61,7 +65,7 @@ export function createAddressSet(options: AddressSetOptions): AddressSet {
   let timer: NodeJS.Timeout | undefined;
   let intervals = 0;
 
-  /** A name's only address is never probed or dropped, because requests have nowhere else to go. */
+  /** Whether requests can go to another address instead. A sole address is never probed or dropped. */
   const isReplaceable = (address: Address) => addresses.length > 1 && addresses.includes(address);
 
   const drop = (address: Address, error: Error) => {
@@ -91,7 +95,7 @@ export function createAddressSet(options: AddressSetOptions): AddressSet {
       if (ips.length === 0) throw new Error(`${hostname} has no address`);
       if (!isClosed) replace(ips);
     } catch (error) {
-      // Known addresses stay in use: the resolver may be in the lost zone too.
+      // Keep using the known addresses, because an Availability Zone outage may also take down the DNS resolver.
       if (addresses.length === 0) onUnresolved(error as Error);
     }
     isResolving = false;
@@ -113,14 +117,16 @@ export function createAddressSet(options: AddressSetOptions): AddressSet {
     return leastBusy(needsProof && healthy.length > 1 ? proven(healthy) : healthy);
   };
 
-  /** The addresses that have responded recently. Probes the others. */
+  /** Returns the addresses that have responded recently, and starts a probe of each other address. */
   const proven = (candidates: readonly Address[]) => {
     const since = performance.now() - probeEveryMs;
     for (const address of candidates) if (address.respondedAt < since) address.probe();
     return candidates.filter(({ respondedAt }) => respondedAt >= since);
   };
 
-  /** Ties are broken in rotation. An address that is being probed comes last. */
+  /**
+   * Returns the address with the lowest load, breaking ties round-robin. An address that is being probed ranks last.
+   */
   const leastBusy = (candidates: readonly Address[]) => {
     const loadOf = ({ inFlight, isProbing }: Address) => inFlight + (isProbing ? options.connections : 0);
     next += 1;

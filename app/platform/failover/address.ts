@@ -1,10 +1,10 @@
-/** One IP address of a host name: its connections, its health, and the probe that decides its health. */
+/** One IP address in the failover connection pool, with its connections, health state and health probe. */
 
 import { type buildConnector, Client, Pool } from 'undici';
 import { Exchange, type ExchangeResult, isFromService, isResponse } from './exchange.ts';
 
 export interface AddressOptions {
-  /** Gives the Host header and the name that the certificate must have. */
+  /** The service's origin. It determines the Host header and the name that the certificate must match. */
   readonly origin: string;
   readonly port: string;
   readonly connect: buildConnector.connector;
@@ -15,9 +15,12 @@ export interface AddressOptions {
   readonly onProbed: (address: Address, error: Error | undefined) => void;
 }
 
-/** Below the 60 s after which a load balancer closes an idle connection, so that no request is written to one that is closing. */
+/**
+ * The idle timeout of a connection. It is below the load balancer's 60 s, so that no request is written to a connection
+ * that the load balancer is closing.
+ */
 const KEEP_ALIVE_MS = 50_000;
-/** Cheap for every service. Any response from the service counts as success. */
+/** The health probe's path, which is cheap for every service. Any response from the service counts as success. */
 const PROBE_PATH = '/__lbheartbeat__';
 
 export class Address {
@@ -40,7 +43,7 @@ export class Address {
     this.#clientOptions = {
       allowH2: false,
       pipelining: 1,
-      // Every request and probe has a deadline of its own.
+      // Disable undici's timeouts, because each request and probe already has a deadline.
       headersTimeout: 0,
       bodyTimeout: 0,
       maxResponseSize: responseBytesMax,
@@ -67,10 +70,12 @@ export class Address {
       if (isFromService(result)) this.respondedAt = performance.now();
       else this.#closeProbeClient();
       const error = isResponse(result) ? new Error(`${PROBE_PATH} returned ${result.statusCode}`) : result;
-      // A response to any other request counts too: the load balancer may have sent only the probe to a lost target.
+      // The probe also passes if any other request got a response meanwhile. The load balancer may have routed only the
+      // probe to a failed target.
       onProbed(this, this.respondedAt >= startedAt ? undefined : error);
     };
-    // If this process was busy, the response may be waiting in the socket: `setImmediate` lets it be read first.
+    // If the event loop was blocked, the response may already be in the socket buffer. `setImmediate` lets Node read it
+    // before the probe fails.
     const expire = () => setImmediate(end, new Error(`no response to ${PROBE_PATH} within ${probeTimeoutMs} ms`));
     const timer = setTimeout(expire, probeTimeoutMs);
     this.#probeTimer = timer;

@@ -10,7 +10,10 @@ export interface BufferedResponse {
 
 export type ExchangeResult = BufferedResponse | Error;
 
-/** Uses undici's handler interface, because `request()` does not tell whether a failed request was sent, and costs a stream per response. */
+/**
+ * Implements undici's handler interface. undici's `request()` does not report whether a failed request was sent, and
+ * allocates a stream per response.
+ */
 export class Exchange implements Dispatcher.DispatchHandler {
   #onEnd: ((result: ExchangeResult) => void) | undefined;
   #controller: Dispatcher.DispatchController | undefined;
@@ -23,12 +26,12 @@ export class Exchange implements Dispatcher.DispatchHandler {
     this.#onEnd = onEnd;
   }
 
-  /** False as long as no byte of the request can have left this process. */
+  /** Whether any part of the request may have been sent. */
   get wasSent(): boolean {
     return this.#controller !== undefined;
   }
 
-  /** Closes the connection of a request that was sent. A request that was not sent yet never will be. */
+  /** Cancels the request. If it was already sent, its connection is closed. Otherwise it is never sent. */
   cancel(): void {
     this.#onEnd = undefined;
     this.#controller?.abort(new Error('the request was cancelled'));
@@ -63,12 +66,18 @@ export class Exchange implements Dispatcher.DispatchHandler {
   }
 }
 
-/** Not `instanceof Error`: errors of Node's own modules belong to another realm when the code runs in a VM context. */
+/**
+ * Distinguishes a response from an error. `instanceof Error` would fail in a VM context, where errors from Node's
+ * built-in modules belong to another realm.
+ */
 export function isResponse(result: ExchangeResult): result is BufferedResponse {
   return 'headers' in result && 'body' in result;
 }
 
-/** Whether the service itself responded. Services respond with JSON, also when they shed load; a load balancer's own 502, 503 and 504 are HTML. */
+/**
+ * Whether the response came from the service rather than its load balancer. Services respond with JSON even when they
+ * shed load, whereas a load balancer's 502, 503 and 504 responses are HTML.
+ */
 export function isFromService(result: ExchangeResult): boolean {
   if (!isResponse(result)) return false;
   const { statusCode, headers } = result;

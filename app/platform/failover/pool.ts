@@ -1,6 +1,8 @@
 /**
- * An HTTP/1.1 connection pool for a name with several addresses, such as a load balancer's, of which one may silently drop packets.
- * undici's BalancedPool and its DNS and retry interceptors react only to errors, and find a recovered address by sending requests to it.
+ * An HTTP/1.1 connection pool that fails over between the IP addresses of one host name, such as a load balancer's. It
+ * uses health probes to detect an address that silently drops packets.
+ * undici's BalancedPool and its DNS and retry interceptors are not enough: they react only to errors, and use real
+ * requests to test whether an address has recovered.
  */
 
 import { lookup } from 'node:dns/promises';
@@ -11,11 +13,14 @@ import { type AddressEvent, createAddressSet } from './address-set.ts';
 import { type BufferedResponse, Exchange, type ExchangeResult, isFromService, isResponse } from './exchange.ts';
 
 export interface FailoverPoolOptions {
-  /** Its host is in the Host header and in TLS SNI, and the certificate must be valid for it. */
+  /** The service's URL. Its host is used for the Host header, TLS SNI and certificate validation. */
   readonly url: string;
-  /** Requests in flight, over all addresses. Others wait in order until their deadline; the caller limits their number. */
+  /**
+   * The maximum number of in-flight requests across all addresses. Further requests wait in a FIFO queue until their
+   * deadline. The caller must bound that queue.
+   */
   readonly connections: number;
-  /** The deadline of a request, including its wait, all attempts and the response body. */
+  /** The timeout of a request, including queueing, all attempts and the response body. */
   readonly timeoutMs: number;
   /** The name or address to connect to. @default the URL's host and port */
   readonly connectTo?: { readonly host: string; readonly port?: number | undefined } | undefined;
@@ -23,11 +28,20 @@ export interface FailoverPoolOptions {
   readonly ca?: readonly string[] | undefined;
   /** @default 1 MiB */
   readonly responseBytesMax?: number;
-  /** An idempotent request without a response is also sent to another address after this time. @default a third of `timeoutMs` */
+  /**
+   * If an idempotent request has no response after this time, it is also sent to another address. @default a third of
+   * `timeoutMs`
+   */
   readonly hedgeAfterMs?: number;
-  /** Also: an address is probed when a request has waited for half of this time without any response from it. @default 1000 */
+  /**
+   * The timeout of a health probe. An address is probed when it has a pending request and has been silent for half of
+   * this time. @default 1000
+   */
   readonly probeTimeoutMs?: number;
-  /** The interval between probes of a dropped address, and how long a response proves that an address is healthy. @default 1000 */
+  /**
+   * The interval between probes of an unhealthy address. It is also how long a response counts as evidence that an
+   * address is healthy. @default 1000
+   */
   readonly probeEveryMs?: number;
   /** @default the system's resolver */
   readonly resolve?: (hostname: string) => Promise<readonly string[]>;
@@ -76,9 +90,12 @@ interface Attempt {
 
 /** The kernel probes a connection that is idle for this long, and closes it after ten seconds without a reply. */
 const TCP_KEEP_ALIVE_MS = 3000;
-/** How often requests in flight are checked for silence. */
+/** How often in-flight requests are checked for an overdue response. */
 const WATCH_EVERY_MS = 100;
-/** Retries of sent requests have a budget, which only prompt responses refill: retries add at most 10 % to the load, and nothing to a slow service. */
+/**
+ * The retry budget earned by each response that arrives within `hedgeAfterMs`. Resending a request costs 1, so retries
+ * add at most 10% to the load, and stop if the service is slow.
+ */
 const RETRIES_PER_PROMPT_RESPONSE = 0.1;
 const RETRY_BUDGET_MIN = 10;
 
@@ -86,10 +103,10 @@ export function createFailoverPool(options: FailoverPoolOptions): FailoverPool {
   const { connections, timeoutMs, connectTo, ca, hedgeAfterMs = timeoutMs / 3, probeTimeoutMs = 1000 } = options;
   const url = new URL(options.url);
   const waiting = new Set<Call>();
-  /** Calls that wait for a further attempt. They go first, because they are the oldest. */
+  /** Calls that are queued for a retry. They take priority over `waiting`, because they are older. */
   const retrying = new Set<Call>();
   const inFlight = new Set<Attempt>();
-  // Large enough to retry everything that was in flight when an address was lost.
+  // The budget is large enough to retry every request that is in flight when an address fails.
   const retryBudgetMax = Math.max(RETRY_BUDGET_MIN, connections);
   let retryBudget = retryBudgetMax;
   let watcher: NodeJS.Timeout | undefined;
@@ -123,7 +140,7 @@ export function createFailoverPool(options: FailoverPoolOptions): FailoverPool {
     if (startAll(retrying)) startAll(waiting);
   };
 
-  /** @returns whether the queue is empty now. */
+  /** Starts queued calls while connections are available. @returns whether the queue is now empty. */
   const startAll = (queue: Set<Call>): boolean => {
     for (const call of queue) {
       if (inFlight.size >= connections || !start(call)) return false;
@@ -132,14 +149,15 @@ export function createFailoverPool(options: FailoverPoolOptions): FailoverPool {
     return true;
   };
 
-  /** @returns false if the call must wait for a probe or a lookup. */
+  /** Starts one attempt. @returns false if the call must wait for a probe or a DNS lookup. */
   const start = (call: Call): boolean => {
     const { method, path, headers = null, body = null, idempotent = false } = call.request;
     // DNS may have removed the other addresses since a retry was queued.
     if (call.tried.length > 0 && !addresses.hasOther(call.tried)) call.tried.length = 0;
     const address = addresses.choose(call.tried, !idempotent);
     if (address === undefined) return false;
-    // undici may report a result from within `dispatch`, and is not ready for the next request while it reports one.
+    // Defer the result to a microtask. undici may call back synchronously from `dispatch`, and cannot accept another
+    // request during the callback.
     const exchange = new Exchange((result) => queueMicrotask(() => onResult(attempt, result)));
     const attempt: Attempt = { call, address, exchange };
     call.tried.push(address);
@@ -172,7 +190,10 @@ export function createFailoverPool(options: FailoverPoolOptions): FailoverPool {
     else call.reject(result);
   };
 
-  /** Queues a further attempt for a request that the service may have received, if that is safe and within the budget. */
+  /**
+   * Queues a retry of a request that the service may have received, if that is safe and within the budget. @returns
+   * whether a retry is queued
+   */
   const resend = (call: Call): boolean => {
     if (retrying.has(call)) return true;
     if (call.request.idempotent !== true || retryBudget < 1 || !addresses.hasHealthy(call.tried)) return false;
@@ -206,7 +227,10 @@ export function createFailoverPool(options: FailoverPoolOptions): FailoverPool {
     else if (call.attempts.size === 0 && !resend(call)) settle(call, result);
   };
 
-  /** A request that was sent and is not idempotent keeps its connection until its deadline: its response may still arrive. */
+  /**
+   * Moves in-flight requests off a failed address. A non-idempotent request that was already sent stays until its
+   * deadline, because its response may still arrive.
+   */
   const moveAttempts = (lost: Address) => {
     for (const attempt of inFlight) {
       const { call, address, exchange } = attempt;
@@ -225,7 +249,8 @@ export function createFailoverPool(options: FailoverPoolOptions): FailoverPool {
     const now = performance.now();
     for (const { call, address } of inFlight) {
       if (now - Math.max(call.lastAttemptAt, address.respondedAt) >= probeTimeoutMs / 2) addresses.suspect(address);
-      // A healthy address may have forwarded the request to a lost target. The earlier attempt continues, in case the service is only slow.
+      // Hedge, because a healthy load balancer may have forwarded the request to a failed target. The earlier attempt
+      // continues, in case the service is only slow.
       if (now - call.lastAttemptAt >= hedgeAfterMs) resend(call);
     }
     startWaiting();
@@ -259,7 +284,7 @@ export function createFailoverPool(options: FailoverPoolOptions): FailoverPool {
   };
 }
 
-/** An invalid request, or a response that is too large: another address would give the same result. */
+/** Whether the request was invalid or the response too large. Another address would give the same result. */
 function isRequestError(result: ExchangeResult): boolean {
   return 'code' in result && (result.code === 'UND_ERR_INVALID_ARG' || result.code === 'UND_ERR_RES_EXCEEDED_MAX_SIZE');
 }

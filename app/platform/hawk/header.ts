@@ -31,7 +31,7 @@ export function isHawkHeader(value: string): boolean {
 export function parseHawkHeader(value: string): HawkHeader | undefined {
   const scheme = SCHEME.exec(value)?.[0];
   if (scheme === undefined || value.length > HEADER_CHARACTERS_MAX) return undefined;
-  // Indexed like NAMES, because an object with computed keys would cost more than the parsing.
+  // An array in the order of the attribute names. An object with computed keys would cost more than the parsing.
   const values = new Array<string | undefined>(NAMES.length);
   // Hot path: a sticky regular expression is faster than `matchAll`.
   ATTRIBUTE.lastIndex = scheme.length;

@@ -6,7 +6,7 @@ import { hmacSha256Text } from '../hmac.ts';
 import type { HawkHeader } from './header.ts';
 import { type HawkArtifacts, hawkNormalizedString, hawkPayloadPrefix } from './normalized.ts';
 
-/** A copy of a payload up to this length fits in Node's shared Buffer pool. */
+/** The longest payload that is copied and hashed in one call. A copy of this size fits in Node's shared Buffer pool. */
 const ONE_SHOT_LENGTH_MAX = 4000;
 const LINE_FEED = Buffer.from('\n');
 

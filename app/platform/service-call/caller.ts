@@ -71,7 +71,7 @@ interface ServiceCallerOptions {
   readonly contact?: { readonly host: string; readonly port: number } | undefined;
   /** The default of a call's `idempotent` option. @default false */
   readonly idempotent?: boolean;
-  /** Receives a line when an address of the service is dropped or restored. */
+  /** Logs when one of the service's IP addresses becomes unhealthy or recovers. */
   readonly log?: Log;
   /** @default the system's resolver */
   readonly resolve?: FailoverPoolOptions['resolve'];
@@ -81,8 +81,8 @@ const CONTENT_TYPE = 'application/json';
 const RESPONSE_BYTES_MAX = 1_048_576;
 const NONCE_BYTES = 9;
 /**
- * An unresponsive address is dropped after 1.5 probe timeouts. That must leave its calls enough time to succeed on
- * another address.
+ * The health probe's timeout, as a fraction of the call timeout. An unresponsive IP address is dropped after 1.5 probe
+ * timeouts, which must leave its calls enough time to succeed on another address.
  */
 const PROBE_SHARE_OF_DEADLINE = 0.4;
 
