@@ -1,4 +1,4 @@
-/** Replaces a cloud assembly directory as a unit, unless a CDK command is using it. */
+/** Replaces a CDK cloud assembly directory (`cdk.out`) as a whole, unless a CDK command is using the directory. */
 
 import {
   existsSync,

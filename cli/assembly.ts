@@ -37,6 +37,7 @@ export interface AssembledStack {
   readonly name: string;
   /** Undefined for a stack that belongs to no environment, such as `release-us-east-1`. */
   readonly environment: string | undefined;
+  /** The last part of the stack name, for example `data` in `prod-us-east-1-data`. */
   readonly layer: string | undefined;
   readonly account: string;
   readonly region: string;

@@ -2,7 +2,7 @@
 
 import { execFileSync } from 'node:child_process';
 
-/** Ample for all template snapshots, which total about 2 MB. */
+/** The limit on git's output. It is ample for all CloudFormation template snapshots, which total about 2 MB. */
 const OUTPUT_BYTES_MAX = 64_000_000;
 
 /** Runs git and returns its trimmed stdout. @throws Error if git fails or is not installed. */

@@ -1,4 +1,7 @@
-/** `npm run guard`: the CI gate of a review. Fails on changes that would lose data or that AWS would reject. */
+/**
+ * `npm run guard`: the CI check for infrastructure changes. It fails if a change would lose data or if AWS would reject
+ * the change.
+ */
 
 import { Command } from 'commander';
 import { ACCEPTED_FILE } from './guard/accepted.ts';

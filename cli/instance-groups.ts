@@ -14,13 +14,16 @@ import {
 } from './assembly.ts';
 
 export interface InstanceGroup extends StackResource {
+  /** The group's launch template. */
   readonly launch: StackResource;
   /** The launch template's data. */
   readonly launchData: Properties;
   /** The instances' role tag, for example `webhead`. */
   readonly role: string;
   readonly instanceType: string;
+  /** The group's `MinSize`. */
   readonly machinesMin: number;
+  /** The group's `MaxSize`. */
   readonly machinesMax: number;
   /** Sizes of the volumes that are deleted with each instance, in GiB. */
   readonly diskGiB: readonly number[];

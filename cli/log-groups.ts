@@ -6,7 +6,7 @@ import type { CloudWatchLogsClient } from '@aws-sdk/client-cloudwatch-logs';
 import { bounded } from '../app/cli/aws.ts';
 import { type AssembledStack, asArray, asObject, resourcesOf, type TemplateValue } from './assembly.ts';
 
-/** A log group's full name (`isWhole`), or its prefix if each stack generates a new suffix. */
+/** A log group's full name, or only its prefix if the suffix is generated when the stack is created. */
 export interface LogGroupName {
   readonly text: string;
   readonly isWhole: boolean;

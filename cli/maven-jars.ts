@@ -7,7 +7,7 @@ import { mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 
-/** Allows for about 60 MB from a slow registry. */
+/** The download timeout, which allows for about 60 MB from a slow registry. */
 const MAVEN_TIMEOUT_MS = 600_000;
 /** The same plugin version as in the Cassandra AMI. */
 const COPY_DEPENDENCIES = 'org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy-dependencies';

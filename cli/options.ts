@@ -22,6 +22,7 @@ export function ignoredAssemblyOption(): Option {
   });
 }
 
+/** `ring` is this CLI's name for a Cassandra cluster. */
 export function ringOption(): Option {
   return new Option('--ring <file>', 'a file that describes a Cassandra cluster, instead of an environment');
 }

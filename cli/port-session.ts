@@ -1,4 +1,7 @@
-/** Forwards a local port to an internal HTTPS host, through an SSM session on an instance that may reach it. */
+/**
+ * Forwards a local port to an internal HTTPS host, through an SSM session on an instance that has network access to
+ * that host.
+ */
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -33,6 +36,7 @@ interface PortSessionOptions {
 
 /** @throws Error when the session does not open */
 export async function openPortSession({ region, instanceId, via, host }: PortSessionOptions): Promise<PortSession> {
+  // Pick a free local port.
   const { near: port } = await findPorts({ near: 0 });
   const { default: sdk } = await import('@aws-sdk/client-ssm');
   const client = new sdk.SSMClient({ region });
@@ -61,7 +65,7 @@ export async function openPortSession({ region, instanceId, via, host }: PortSes
   );
   const close = async () => {
     await end(plugin);
-    // AWS terminates an abandoned session after its idle timeout.
+    // A failure is ignored, because AWS terminates an abandoned session after its idle timeout.
     await client.send(new sdk.TerminateSessionCommand({ SessionId }), bounded()).catch(() => undefined);
     client.destroy();
   };
@@ -83,13 +87,14 @@ async function waitUntilOpen(plugin: ChildProcess, port: number, via: string): P
     });
   }
   const notThere = once(plugin, 'error').then(([cause]) => {
-    throw new Error(`${PLUGIN} must be installed, the plugin of the AWS command line for sessions`, { cause });
+    throw new Error(`${PLUGIN} must be installed (the Session Manager plugin for the AWS CLI)`, { cause });
   });
+  // Prevents an unhandled rejection if the plugin fails while nothing awaits this promise.
   notThere.catch(() => undefined);
   const endsAt = Date.now() + OPEN_MS_MAX;
   while (!(await answers(port))) {
     if (plugin.exitCode !== null || Date.now() > endsAt) {
-      throw new Error(`the session through a ${via} does not open: ${said.trim()}`);
+      throw new Error(`cannot open an SSM session through a ${via}: ${said.trim()}`);
     }
     await Promise.race([wait(POLL_MS), notThere]);
   }

@@ -22,7 +22,7 @@ new Command('npm run review --')
       process.stdout.write(review(base, json));
     } catch (error) {
       if (!(error instanceof BaseRefused || error instanceof SynthesisFailed)) throw error;
-      // The message is shared with the guard, where the base is the `--base` option.
+      // `npm run guard` uses the same error messages, but takes the base commit as the `--base` option.
       console.error(`review: ${error.message.replace(/^--base/, 'base')}`);
       process.exitCode = EXIT_NOT_COMPARED;
     }

@@ -10,7 +10,7 @@ const POLLS_MAX = 80;
 const ERROR_CHARACTERS_MAX = 300;
 /** The SSM statuses of an unfinished command. */
 const RUNNING: readonly (string | undefined)[] = ['Pending', 'InProgress', 'Delayed'];
-/** Polling again cannot fix these, unlike throttling or a network error. */
+/** Errors that stop the polling. Unlike throttling or a network error, they do not go away on a retry. */
 const CREDENTIAL_ERRORS = [
   'AccessDeniedException',
   'ExpiredTokenException',
@@ -18,7 +18,7 @@ const CREDENTIAL_ERRORS = [
   'CredentialsProviderError',
 ];
 
-/** The message is the start of the script's standard error, if it wrote any. */
+/** The script failed. The message is the start of the script's stderr, or the SSM status if stderr is empty. */
 export class CommandFailed extends Error {
   constructor({ Status: status, StandardErrorContent: stderr = '' }: GetCommandInvocationResult) {
     super(stderr.trim().slice(0, ERROR_CHARACTERS_MAX) || `the command on the instance ended as ${status}`);
@@ -27,8 +27,9 @@ export class CommandFailed extends Error {
 
 /**
  * Runs a shell script on an instance as root, for at most 30 s.
- * @returns its standard output, of which SSM keeps 24,000 characters.
- * @throws CommandFailed when it exits with an error; Error when SSM does not run it.
+ * @returns the script's stdout, which SSM truncates to 24,000 characters.
+ * @throws CommandFailed if the script fails.
+ * @throws Error if SSM does not run the script or its result cannot be read.
  */
 export async function runCommand(
   { region, instanceId, clock }: { readonly region: string; readonly instanceId: string; readonly clock: Clock },
@@ -53,7 +54,7 @@ export async function runCommand(
       await clock.sleep(POLL_MS);
       readError = undefined;
       const invocation = await client.send(get, bounded()).catch((error: unknown) => {
-        // SSM lists an invocation some time after it has accepted the command.
+        // `InvocationDoesNotExist` is expected at first, because SSM is eventually consistent.
         if (!isAwsError(error, 'InvocationDoesNotExist')) readError = error;
       });
       if (isAwsError(readError, ...CREDENTIAL_ERRORS)) break;

@@ -3,7 +3,10 @@
 import { readdirSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
-/** Matches hidden files, editor backups, merge leftovers and file manager metadata. */
+/**
+ * Matches hidden files, editor backups, merge leftovers and file manager metadata. Vim creates `4913` to test whether a
+ * directory is writable.
+ */
 const STRAY =
   /^[.#]|[~#]$|\.(bak|orig|rej|sw[a-p]|tmp)$|^(Thumbs\.db|desktop\.ini|4913)$|___jb_\w+___$|\.(BACKUP|BASE|LOCAL|REMOTE)\.\d+\./;
 

@@ -1,11 +1,14 @@
-/** `npm start` and `picl-idp start`: builds a release if necessary, then runs the box from it. */
+/**
+ * `npm start` and `picl-idp start`: builds a release if necessary, then runs it as a box (all services on a single
+ * host).
+ */
 
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 
-// Check again, in case this file is run without npm.
+// Check the Node version here too, in case this file is run without npm.
 createRequire(import.meta.url)('./node-version.cjs');
 const startedAt = Date.now() - Math.round(performance.now());
 
@@ -16,7 +19,8 @@ const args = process.argv.slice(2);
 const jars = lacksJars() ? await fetchJars() : undefined;
 const { buildForStart } = await import('./release/start-release.ts');
 const { folder, cache } = buildOrExit();
-// The box replaces this process, which frees the build's memory and lets signals reach the box itself.
+// `execve` replaces this process with the box's main process. That frees the build's memory, and signals reach the box
+// directly.
 const parameters = ['--disable-warning=ExperimentalWarning', join(folder, 'box.js'), ...args];
 if (jars !== undefined && args.length > 0) parameters.push('--cassandra-jars', jars);
 process.execve?.(process.execPath, [process.execPath, ...parameters], {

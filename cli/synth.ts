@@ -11,7 +11,10 @@ import { AssemblyInUse, replaceAssembly } from './assembly-folder.ts';
 const root = join(import.meta.dirname, '..');
 
 const settingsSchema = z.object({ app: z.string(), context: z.record(z.string(), z.unknown()) });
-/** The CDK metadata type for acknowledged findings. Its data maps each finding id to a reason. */
+/**
+ * The CDK metadata type for validation findings that are acknowledged (suppressed). Its data maps each finding id to a
+ * reason.
+ */
 const ACKNOWLEDGED = 'aws:cdk:acknowledged-rules';
 const metadataSchema = z.record(
   z.string(),
@@ -128,7 +131,10 @@ function ruleOf(id: string): string {
   return id.replace(/^.*?::/, '').replace(/\[.*$/, '');
 }
 
-/** A construct's path without environment and region: `/prod-us-east-1-data/Ring` is `data/Ring`, `/release-us-east-1/Ring` is `release/Ring`. */
+/**
+ * Removes the environment and region from a construct path: `/prod-us-east-1-data/Ring` becomes `data/Ring`, and
+ * `/release-us-east-1/Ring` becomes `release/Ring`.
+ */
 function withoutEnvironmentAndRegion(path: string): string {
   return path.replace(/^\/[a-z0-9]+-[a-z]{2}-[a-z]+-\d-/, '').replace(/^\/release-[a-z]{2}-[a-z]+-\d/, 'release');
 }

@@ -7,7 +7,9 @@ import type { Clock } from '../app/cassandra/admin/gate.ts';
 
 export const systemClock: Clock = { now: Date.now, sleep: (milliseconds) => sleep(milliseconds) };
 
-/** Identifies this process to other operators who are waiting for it. */
+/**
+ * Returns a label for this process, which is shown to other operators whose commands wait for this process to finish.
+ */
 export function runner(): string {
   return `process ${process.pid} on ${hostname()}`;
 }

@@ -4,8 +4,8 @@ import { homedir } from 'node:os';
 import { isAbsolute, join } from 'node:path';
 
 /**
- * Whether the project is installed as an npm package. It then has no lockfile or repository, may be owned by another
- * user, and is replaced by the next install.
+ * Whether the project is installed as an npm package rather than checked out. An installed package has no lockfile or
+ * git repository, may be owned by another user, and is replaced by the next install.
  */
 export function isInstalled(root: string): boolean {
   return /[\\/]node_modules[\\/]/.test(root);

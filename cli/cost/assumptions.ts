@@ -1,26 +1,30 @@
-/** Traffic assumptions for usage-based charges. All are rough estimates; replace them with your own measurements. */
+/**
+ * The traffic assumptions that `picl-idp cost` uses for usage-based charges. All are rough estimates; replace them with
+ * your own measurements.
+ */
 
 import { SECONDS_PER_MONTH } from './prices.ts';
 
-/** Monthly average over all requests. Most are polls of a few hundred bytes. */
+/** Average request rate of one webhead (public API instance). Most requests are polls of a few hundred bytes. */
 export const REQUESTS_PER_SECOND_PER_WEBHEAD = 3;
+/** Average request rate of a box (the single-host deployment). */
 export const REQUESTS_PER_SECOND_OF_A_BOX = 0.1;
 
 const RESPONSE_KB = 2;
 /** Cross-AZ traffic per request: load balancer to webhead, to keysigner or dbwriter, and to two more replicas. */
 const BETWEEN_ZONES_KB = 8;
-/** Each service that handles a request logs a line. */
+/** Log volume per request. Each service that handles the request logs one line. */
 const LOGS_KB = 1.5;
 /** Cross-region replication per request, averaged over reads and writes. */
 const REPLICATED_KB = 0.2;
-/** Push callbacks, which go to servers on the internet. */
+/** Push callback traffic per request. Callbacks go to servers on the internet. */
 const CALLBACKS_KB = 0.2;
-/** A device polls about ten times per certificate request. */
+/** About one request in ten signs a certificate. The others are polls. */
 const SIGNATURES_PER_REQUEST = 0.1;
 /** Compression ratio of archived logs (compressed size / original size). */
 const LOG_COMPRESSION_RATIO = 0.1;
 const LOG_RETENTION_MONTHS = 12;
-/** Sign-ups and password resets. */
+/** Emails are sent for sign-ups and password resets. */
 const MAILS_PER_REQUEST = 0.001;
 const DNS_QUERIES_PER_REQUEST = 0.1;
 /** Monthly free tier for data transfer to the internet, per account. */
@@ -31,6 +35,7 @@ const KB_IN_GB = 1_000_000;
 export const BACKED_UP_SHARE = 0.5;
 /** Snapshot size of one AMI. */
 export const IMAGE_GB = 8;
+/** New connections per second that one load balancer capacity unit (LCU) covers. */
 export const CONNECTIONS_PER_CAPACITY_UNIT = 25;
 
 export interface Traffic {

@@ -1,15 +1,18 @@
-/** Prices EC2 instances, including their root volumes, metrics and public IP addresses. */
+/** Prices EC2 instances for `picl-idp cost`, including their root volumes, metrics and public IP addresses. */
 
 import { type InstanceGroup, steadyStateInstances } from '../instance-groups.ts';
 import type { CostLine } from './lines.ts';
 import { INSTANCE_PRICES, PRICES, UNKNOWN_PRICE } from './prices.ts';
 
 /**
- * Custom metrics that log routers publish continuously, per instance. Cassandra node: volume usage, certificate expiry
- * and health. Log router: rejected lines, OpenSearch lag and archive lag. Other metrics exist only during failures.
+ * The number of custom CloudWatch metrics that are published continuously for each instance.
+ * - Cassandra node (`ring-node`): volume usage, certificate expiry and health.
+ * - Log router: rejected log lines, OpenSearch lag and archive lag.
+ * Other metrics exist only during failures, so they are not priced.
  */
 const METRICS_OF_ROLE: Readonly<Record<string, number>> = { 'ring-node': 3, 'log-router': 3 };
 
+/** These values appear in `--json` output and must not change. `groupTitle` returns their display names. */
 const GROUP_OF_ROLE: Readonly<Record<string, string>> = {
   webhead: 'webheads',
   keysigner: 'keysigners',

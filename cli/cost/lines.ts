@@ -5,8 +5,9 @@ import { HOURS_PER_MONTH, type Price } from './prices.ts';
 export interface CostLine {
   /** The category, for example `webheads`. Appears unchanged in `--json` output. */
   readonly group: string;
+  /** The item that is charged, for example `root volumes`. */
   readonly what: string;
-  /** In the price's unit. For an hourly price, the number of resources that run all month. */
+  /** The amount, in the unit of `price`. For an hourly price, it is the number of resources that run all month. */
   readonly quantity: number;
   readonly price: Price;
   /** Set if the quantity comes from the traffic assumptions rather than from a template. */

@@ -48,6 +48,7 @@ export function priceEnvironment(
   const groups = instanceGroups(stacks);
   const webheads = groups.filter(({ role }) => role === 'webhead');
   const requestsPerSecond = options.requestsPerSecond ?? assumedRequests(webheads);
+  // Each region that serves clients has one Auto Scaling group of webheads (the public API service).
   const servingRegions = Math.max(1, webheads.length);
   const regional = estimateTraffic(requestsPerSecond / servingRegions);
   const resources = resourcesOf(stacks);

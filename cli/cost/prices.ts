@@ -1,7 +1,7 @@
 /** AWS on-demand prices in US dollars, for Linux in us-east-1. */
 
-// From memory, us-west-2 and us-east-2 cost the same and other regions cost more. `recalled` marks a price that was
-// written from memory: verify it before you rely on it.
+// `recalled` marks a price that was written from memory, so verify it before you rely on it.
+// Also from memory: us-west-2 and us-east-2 have the same prices, and other regions cost more.
 
 import { INSTANCE_TYPES } from '../../regions/aws-facts.ts';
 
@@ -62,9 +62,9 @@ export const OPENSEARCH_INSTANCE_PRICES: Readonly<Record<string, Price>> = {
 
 export const PRICES = {
   gp3: { dollars: 0.08, per: 'GB-month' },
-  /** Above the 3,000 IOPS included with each volume. */
+  /** Charged for IOPS above the 3,000 that each volume includes. */
   gp3Iops: { dollars: 0.005, per: 'IOPS-month' },
-  /** Above the 125 MB/s included with each volume. */
+  /** Charged for throughput above the 125 MB/s that each volume includes. */
   gp3Throughput: { dollars: 0.04, per: 'MBps-month' },
   /** Seven one-minute metrics per instance. */
   detailedMonitoring: { dollars: 2.1, per: 'month', recalled: true },
@@ -80,18 +80,19 @@ export const PRICES = {
   interfaceEndpoint: { dollars: 0.01, per: 'hour' },
   betweenZones: { dollars: 0.02, per: 'GB' },
   betweenRegions: { dollars: 0.02, per: 'GB' },
-  /** Above the free 100 GB per account per month. */
+  /** Charged for data transfer above the free 100 GB per account per month. */
   toInternet: { dollars: 0.09, per: 'GB' },
   secret: { dollars: 0.4, per: 'month' },
-  /** The first two yearly rotations each add a dollar per month. */
+  /** A KMS key. Each of its first two yearly rotations adds a dollar per month. */
   key: { dollars: 1, per: 'month' },
-  /** With an RSA-2048 KMS key. */
+  /** KMS `Sign` requests with an RSA-2048 key. */
   signatures: { dollars: 3, per: 'million' },
   hostedZone: { dollars: 0.5, per: 'month' },
   healthCheck: { dollars: 0.5, per: 'month' },
   /** Per optional feature: HTTPS, 10-second interval, latency measurement or string matching. */
   healthCheckOption: { dollars: 1, per: 'month' },
   latencyQueries: { dollars: 0.6, per: 'million', recalled: true },
+  // An AWS WAF web ACL.
   firewall: { dollars: 5, per: 'month', recalled: true },
   firewallRule: { dollars: 1, per: 'month', recalled: true },
   firewallRequests: { dollars: 0.6, per: 'million', recalled: true },
@@ -99,13 +100,19 @@ export const PRICES = {
   /** A custom CloudWatch metric. */
   metric: { dollars: 0.3, per: 'month' },
   dashboard: { dollars: 3, per: 'month', recalled: true },
+  // OpenSearch EBS storage.
   searchVolume: { dollars: 0.122, per: 'GB-month', recalled: true },
+  // S3 storage.
   objectStore: { dollars: 0.023, per: 'GB-month', recalled: true },
+  // CloudWatch Logs ingestion.
   logsIn: { dollars: 0.5, per: 'GB' },
   mails: { dollars: 100, per: 'million', recalled: true },
 } as const satisfies Readonly<Record<string, Price>>;
 
-/** Derives a family's prices, which are proportional to vCPUs. Verified prices later in the table override these. */
+/**
+ * Computes the price of each size in an instance family from its vCPU count. Explicit entries in `INSTANCE_PRICES`
+ * override these prices.
+ */
 function familyPrices(family: string, dollarsPerVcpuHour: number): Readonly<Record<string, Price>> {
   return Object.fromEntries(
     Object.entries(INSTANCE_TYPES).flatMap(([type, facts]) =>

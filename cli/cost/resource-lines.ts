@@ -1,4 +1,8 @@
-/** Pricing rules by resource type. Every type must be in `PRICED`, `NOT_PRICED` or `FREE`, or the command fails. */
+/**
+ * The pricing rules of `picl-idp cost`, by resource type. Every type must be in `PRICED`, `NOT_PRICED` or `FREE`, or
+ * the command fails.
+ * The `group` values appear in `--json` output and must not change. `groupTitle` returns their display names.
+ */
 
 import { NODE_TAG } from '../../lib/names.ts';
 import { asArray, asObject, type Properties, type StackResource, tagOf } from '../assembly.ts';

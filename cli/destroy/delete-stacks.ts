@@ -1,4 +1,7 @@
-/** Deletes each stack as soon as its dependents are deleted, and logs the progress. */
+/**
+ * Deletes CloudFormation stacks for `npm run destroy`. Each stack is deleted as soon as the stacks that depend on it
+ * are deleted.
+ */
 
 import {
   CloudFormationClient,
@@ -14,7 +17,7 @@ import { removeGuardDuty } from './guardduty.ts';
 /** Deletions are retried, because a resource that is still in use may be released shortly afterwards. */
 const ATTEMPTS_MAX = 3;
 const POLL_MS = 5_000;
-/** If a deletion has not started by then, CloudFormation has canceled it. */
+/** If a deletion has not started within this time, CloudFormation has canceled the deletion. */
 const START_TIMEOUT_MS = 30_000;
 /** OpenSearch domains and images are the slowest to delete, at about 30 minutes. */
 const DELETE_TIMEOUT_MS = 3_600_000;
@@ -29,6 +32,8 @@ interface DeleteOptions {
 
 interface Progress {
   readonly stack: AssembledStack;
+  // `going`: the deletion is in progress. `gone`: the stack is deleted. `left`: the deletion failed and is not
+  // retried.
   state: 'waiting' | 'going' | 'gone' | 'left';
   attempts: number;
   /** Time of the first delete request. */
@@ -162,6 +167,7 @@ async function describe(client: CloudFormationClient, name: string): Promise<Sta
 /** Returns the first failure of the latest attempt. Later failures are consequences of it. */
 async function reasonOf(client: CloudFormationClient, { arn, reason }: StackStatus): Promise<string> {
   const { StackEvents: events = [] } = await client.send(new DescribeStackEventsCommand({ StackName: arn }), bounded());
+  // CloudFormation lists the newest event first.
   const begun = events.findIndex(
     ({ ResourceStatus: status, PhysicalResourceId: id }) => status === 'DELETE_IN_PROGRESS' && id === arn,
   );

@@ -7,7 +7,9 @@ import { type AssembledStack, resourcesOf } from '../assembly.ts';
 import { physicalIds } from '../deployed-stack.ts';
 import { findGuardDuty } from '../guardduty.ts';
 
-/** An endpoint's network interfaces are released a few minutes after it is deleted. */
+/**
+ * The maximum number of polls for a deleted VPC endpoint. AWS takes a few minutes to release its network interfaces.
+ */
 const ENDPOINT_POLLS_MAX = 120;
 const POLL_MS = 5_000;
 
@@ -18,8 +20,8 @@ interface CleanupDeps {
 }
 
 /**
- * Does nothing for a stack without a VPC. Errors are only logged, because the stack deletion then reports what is
- * blocked.
+ * Deletes GuardDuty's endpoints and security groups from the stack's VPCs. Errors are logged and not thrown, because
+ * the stack deletion that follows reports any resource that blocks it.
  */
 export async function removeGuardDuty(
   stack: AssembledStack,

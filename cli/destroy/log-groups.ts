@@ -1,11 +1,17 @@
-/** Deletes log groups that a late write by an AWS service recreated after their stacks were deleted. */
+/**
+ * Deletes leftover log groups for `npm run destroy`. An AWS service can recreate a log group by writing to it after its
+ * stack is deleted.
+ */
 
 import { CloudWatchLogsClient, DeleteLogGroupCommand } from '@aws-sdk/client-cloudwatch-logs';
 import { awsErrorText, bounded, using } from '../../app/cli/aws.ts';
 import type { AssembledStack } from '../assembly.ts';
 import { existingLogGroups, logGroupNames } from '../log-groups.ts';
 
-/** Call only after the stacks are deleted. Any log group left under their names would block the next deploy. */
+/**
+ * Call this only after the stacks are deleted. A leftover log group would make the next deploy fail with a name
+ * conflict.
+ */
 export async function removeLogGroups(stacks: readonly AssembledStack[], log: (line: string) => void): Promise<void> {
   for (const region of new Set(stacks.map((stack) => stack.region))) {
     await using(new CloudWatchLogsClient({ region }), async (client) => {

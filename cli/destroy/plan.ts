@@ -1,4 +1,7 @@
-/** Derives from the templates what deleting an environment destroys, what it retains, and whether it is allowed. */
+/**
+ * Builds the plan for `npm run destroy` from the templates: which resources are deleted, which are retained, and
+ * whether deletion is allowed.
+ */
 
 import {
   type AssembledStack,
@@ -21,12 +24,15 @@ export function protectionText(stacks: readonly AssembledStack[]): string | unde
 /** Returns one line per stateful resource type that would be deleted, with its count. */
 export function lostResources(stacks: readonly AssembledStack[]): readonly string[] {
   const gone = resourcesOf(stacks).filter(({ resource }) => !isRetained(resource));
-  return [...Map.groupBy(gone, ({ resource }) => resource.Type)]
-    .flatMap(([type, entries]) => {
-      const lost = dataLostWith(type);
-      return lost === undefined ? [] : [`${entries.length} x ${type}: ${lost}`];
-    })
-    .sort((left, right) => (left.replace(/^\d+ x /, '') < right.replace(/^\d+ x /, '') ? -1 : 1));
+  return (
+    [...Map.groupBy(gone, ({ resource }) => resource.Type)]
+      .flatMap(([type, entries]) => {
+        const lost = dataLostWith(type);
+        return lost === undefined ? [] : [`${entries.length} x ${type}: ${lost}`];
+      })
+      // Sort by resource type, ignoring the leading count.
+      .sort((left, right) => (left.replace(/^\d+ x /, '') < right.replace(/^\d+ x /, '') ? -1 : 1))
+  );
 }
 
 /** Returns one line per resource that survives or blocks the deletion. */
@@ -38,7 +44,10 @@ export function retainedResources(stacks: readonly AssembledStack[]): readonly s
   return [...new Set(lines), "the CDK bootstrap stack and the releases in its bucket: 'cdk gc' removes old ones"];
 }
 
-/** Leftovers by resource type, for resources that are deleted with their stack. */
+/**
+ * For each resource type without a retain policy, describes what remains after its deletion or what can block the
+ * deletion.
+ */
 const LEFTOVERS: Readonly<Record<string, (entry: StackResource) => readonly string[]>> = {
   'AWS::KMS::Key': (entry) => [
     `${keyOf(entry)} (AWS::KMS::Key): can be restored for ${entry.resource.Properties?.['PendingWindowInDays'] ?? 30} days`,

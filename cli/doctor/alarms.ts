@@ -1,4 +1,7 @@
-/** Checks that the metrics behind alarms exist. An alarm with a wrong metric name or dimension silently never fires. */
+/**
+ * `picl-idp doctor` check that the metrics behind CloudWatch alarms exist. An alarm with a wrong metric name or
+ * dimension never fires.
+ */
 
 import type { CloudWatchClient, Metric, MetricAlarm } from '@aws-sdk/client-cloudwatch';
 import { bounded, using } from '../../app/cli/aws.ts';

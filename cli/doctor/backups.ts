@@ -1,4 +1,6 @@
-/** Checks that AWS Backup is enabled for EBS and that every cross-region copy has a destination vault. */
+/**
+ * `picl-idp doctor` check that AWS Backup is enabled for EBS and that every cross-region copy has a destination vault.
+ */
 
 import type { BackupClient } from '@aws-sdk/client-backup';
 import { bounded, using } from '../../app/cli/aws.ts';

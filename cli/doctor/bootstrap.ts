@@ -1,4 +1,6 @@
-/** Checks that each region has a recent enough CDK bootstrap with a restricted execution policy. */
+/**
+ * `picl-idp doctor` check that each region has a recent enough CDK bootstrap stack with a restricted execution policy.
+ */
 
 import { bounded, using } from '../../app/cli/aws.ts';
 import type { AssembledStack } from '../assembly.ts';
@@ -34,7 +36,8 @@ async function checkBootstrap(stacks: readonly AssembledStack[]): Promise<readon
   const version = await readVersion(region, bootstrap.versionParameter);
   if (version === undefined)
     return [{ subject, verdict: 'fault', detail: 'the region is not bootstrapped', remedy: command }];
-  // A second stack with the same qualifier cannot be created, so an update must name the stack that has it.
+  // Two bootstrap stacks cannot share a qualifier. If the default stack uses this app's qualifier, `cdk bootstrap` must
+  // update that stack.
   const stackOption = (await isInDefaultStack(region, bootstrap.versionParameter))
     ? `--toolkit-stack-name ${DEFAULT_TOOLKIT_STACK}`
     : undefined;
@@ -60,7 +63,10 @@ async function checkBootstrap(stacks: readonly AssembledStack[]): Promise<readon
   return [{ subject, verdict: 'ok', detail }];
 }
 
-/** Whether `CDKToolkit` has our qualifier. With another qualifier it belongs to the account's other CDK apps. */
+/**
+ * Whether the `CDKToolkit` stack uses this app's bootstrap qualifier. If it uses another qualifier, it belongs to other
+ * CDK apps in the account.
+ */
 async function isInDefaultStack(region: string, versionParameter: string): Promise<boolean> {
   const { CloudFormationClient, DescribeStacksCommand } = (await import('@aws-sdk/client-cloudformation')).default;
   return using(new CloudFormationClient({ region }), async (client) => {

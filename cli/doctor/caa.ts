@@ -1,4 +1,8 @@
-/** Checks that CAA records (RFC 8659) let our CAs issue certificates. Otherwise a deploy fails late, or Caddy never gets a certificate. */
+/**
+ * `picl-idp doctor` check that DNS CAA records (RFC 8659) allow the environment's CA to issue TLS certificates.
+ * If they do not, an ACM certificate fails late in the deploy. On a box (the single-host deployment), the Caddy proxy
+ * never gets a certificate.
+ */
 
 import type { CaaRecord } from 'node:dns';
 import { asArray, resourcesOf } from '../assembly.ts';
@@ -6,7 +10,7 @@ import { type CheckContext, checkEach, type Finding, type ResolveCaa } from './f
 
 interface Issuer {
   readonly name: string;
-  /** The CA accepts any of these in an `issue` property. */
+  /** The domains that identify this CA in a CAA `issue` property. Any one of them authorizes the CA. */
   readonly domains: readonly [string, ...string[]];
 }
 
@@ -19,7 +23,9 @@ const NO_RECORDS: readonly string[] = ['ENOTFOUND', 'ENODATA'];
 const CRITICAL_FLAG = 128;
 const KNOWN_TAGS: readonly string[] = ['issue', 'issuewild', 'issuemail', 'iodef', 'contactemail', 'contactphone'];
 
-/** @returns a finding for each name that has a problem, or one for all names. */
+/**
+ * @returns one finding for each CAA record set that has a problem, or a single `ok` finding if there are no problems.
+ */
 export async function findCaa(
   { environment, stacks }: Pick<CheckContext, 'environment' | 'stacks'>,
   resolveCaa: ResolveCaa,
@@ -34,7 +40,7 @@ export async function findCaa(
     subject: (name) => `CAA ${name}`,
     find: async (name) => problemsOf(await relevantRecords(name, resolveCaa), issuer),
   });
-  // Names that inherit the same records have the same problem.
+  // Several DNS names can inherit the same CAA records, so report each problem only once.
   if (problems.length > 0) return [...new Map(problems.map((problem) => [problem.subject, problem])).values()];
   const detail = `${issuer.name} may issue certificates for all ${names.length} names`;
   return [{ subject: `CAA ${environment.publicZone.name}`, verdict: 'ok', detail }];
@@ -47,11 +53,15 @@ interface CaaProperty {
 }
 
 interface RecordSet {
+  /** The DNS name at which the records were found. */
   readonly owner: string;
   readonly properties: readonly CaaProperty[];
 }
 
-/** The records of the name, or else of its closest ancestor that has any (section 3). The resolver follows CNAMEs. */
+/**
+ * Returns the CAA records of a DNS name, or those of its closest parent domain that has any (RFC 8659, section 3). The
+ * resolver follows CNAMEs.
+ */
 async function relevantRecords(name: string, resolveCaa: ResolveCaa): Promise<RecordSet> {
   const labels = name.split('.');
   for (const owner of labels.map((_, index) => labels.slice(index).join('.'))) {
@@ -64,14 +74,20 @@ async function relevantRecords(name: string, resolveCaa: ResolveCaa): Promise<Re
   return { owner: name, properties: [] };
 }
 
-/** Node returns a record as `{ critical: flags, [tag]: value }`, and adds `type` in newer versions. */
+/**
+ * Parses a record from Node's resolver, which has the form `{ critical: flags, [tag]: value }`. Newer Node versions add
+ * `type: 'CAA'`.
+ */
 function propertiesOf({ critical: flags, ...fields }: CaaRecord): readonly CaaProperty[] {
   return Object.entries(fields)
     .filter(([tag, value]) => !(tag === 'type' && value === 'CAA'))
     .map(([tag, value]) => ({ tag: tag.toLowerCase(), value: String(value), isCritical: flags >= CRITICAL_FLAG }));
 }
 
-/** No certificate of ours has a wildcard, so `issuewild` does not apply. */
+/**
+ * Reports CAA properties that block the issuer. `issuewild` is ignored, because the environment has no wildcard
+ * certificates.
+ */
 function problemsOf({ owner, properties }: RecordSet, issuer: Issuer): readonly Finding[] {
   const subject = `CAA ${owner}`;
   const unknown = properties.find(({ tag, isCritical }) => isCritical && !KNOWN_TAGS.includes(tag));

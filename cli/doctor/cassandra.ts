@@ -1,4 +1,7 @@
-/** Checks that the Cassandra cluster is up and matches its plan: nodes, replication, roles, permissions and schema. */
+/**
+ * `picl-idp doctor` check that the Cassandra cluster is up and matches its plan (the expected configuration): nodes,
+ * replication, roles, permissions and schema. Findings call the cluster `ring`.
+ */
 
 import {
   KEYSPACES,
@@ -62,8 +65,8 @@ export async function checkCassandra(target: ClusterTarget): Promise<readonly Fi
 }
 
 /**
- * An unreachable cluster is inconclusive: it does not exist before the first deploy, and most hosts have no route to
- * it.
+ * Reports a failed connection. An unreachable cluster is inconclusive rather than a failure, because the cluster does
+ * not exist before the first deploy, and most hosts have no route to it.
  */
 function connectionFailure(error: unknown, target: ClusterTarget): Finding {
   const { contact } = target;
@@ -206,7 +209,10 @@ async function checkSchemaState(session: CqlSession, { plan, named }: ClusterTar
   }
 }
 
-/** A fence is deliberate, so the check passes. It is reported because it explains rejected requests and 503s. */
+/**
+ * Reports whether a region is fenced (declared lost by an operator). A fence is deliberate, so the check always passes.
+ * The finding helps to explain rejected requests and 503 responses.
+ */
 async function findFences(session: CqlSession): Promise<Finding> {
   const rows = await session.read("SELECT region, fenced, at FROM picl.fences WHERE scope = 'all'");
   const fence = activeFence(rows, await regionsWithRows(session));

@@ -1,6 +1,6 @@
 /**
- * Checks that the TLS certificates of Cassandra nodes, log routers and log agents exist and do not expire soon. Without
- * them, Cassandra accepts no connections and logs queue up on each instance.
+ * `picl-idp doctor` check that the TLS certificates of Cassandra nodes, log routers and log agents exist and do not
+ * expire soon. Without valid certificates, Cassandra accepts no connections and logs queue up on each instance.
  */
 
 import { caExpiresAt, caSecretSchema, isCaSecret } from '../keys/ca-secret.ts';
@@ -10,8 +10,8 @@ import { openSecretStore, type SecretStore } from '../keys/secret-store.ts';
 import { type Check, checkEach, type Finding } from './finding.ts';
 
 /**
- * Same threshold as the alarm. Instances load a new certificate within about a day; the rest is time for the operator
- * to react.
+ * The minimum remaining validity of a certificate, which is also the threshold of the expiry alarm. Instances load a
+ * renewed certificate within about a day, so most of this time is for the operator to react.
  */
 const DAYS_LEFT_MIN = 60;
 

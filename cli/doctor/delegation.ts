@@ -1,4 +1,7 @@
-/** Checks that the public zone exists, that its parent zone delegates to its name servers, and then its CAA records. */
+/**
+ * `picl-idp doctor` check that the public hosted zone exists and that the parent zone delegates to it. If so, the CAA
+ * records are checked too.
+ */
 
 import { resolveCaa } from 'node:dns/promises';
 import { bounded, using } from '../../app/cli/aws.ts';
@@ -15,7 +18,7 @@ export const delegationCheck: Check = {
       environment: { publicZone, accountsName, tokensName },
       resolveNs,
     } = examination;
-    // Internal DNS names are subdomains of the zone name.
+    // The zone name represents all internal DNS names here, because they are its subdomains.
     const names = [publicZone.name, accountsName, tokensName];
     const zone = await checkEach([publicZone.id], {
       subject: subjectOf,

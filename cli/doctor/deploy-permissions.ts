@@ -1,4 +1,7 @@
-/** Compares the CloudFormation execution role's permissions with those listed in the resource type schemas. */
+/**
+ * `picl-idp doctor` check that compares the CloudFormation execution role's permissions with the IAM actions that the
+ * resource type schemas list.
+ */
 
 import type { CloudFormationClient } from '@aws-sdk/client-cloudformation';
 import { bounded, using } from '../../app/cli/aws.ts';
@@ -78,7 +81,7 @@ async function listedActions(client: CloudFormationClient, TypeName: string): Pr
   return [...new Set(Object.values(handlers).flatMap(({ permissions = [] }) => permissions))].sort();
 }
 
-/** Ignores the statements' resources and conditions. */
+/** Whether the statements allow the action. Their resources and conditions are ignored. */
 function isAllowed(statements: readonly Statement[], action: string): boolean {
   const effects = statements
     .filter(({ Action: patterns = [] }) => [patterns].flat().some((pattern) => matches(pattern, action)))

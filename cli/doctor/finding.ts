@@ -6,6 +6,7 @@ import type { Endpoint } from '../../app/cli/options.ts';
 import type { Environment } from '../../regions/schema.ts';
 import type { AssembledStack } from '../assembly.ts';
 
+/** The result of a check: passed (`ok`), failed (`fault`) or inconclusive (`cannot-tell`). */
 export type Verdict = 'ok' | 'fault' | 'cannot-tell';
 
 export interface Finding {

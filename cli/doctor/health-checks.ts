@@ -1,6 +1,6 @@
 /**
- * Finds Route 53 health checks that an operator inverted to drain a region and did not reset. Alarms do not cover this
- * in every region.
+ * `picl-idp doctor` check for Route 53 health checks that an operator inverted to drain a region and did not reset. Not
+ * every region has an alarm for this condition.
  */
 
 import type { Route53Client } from '@aws-sdk/client-route-53';
@@ -40,6 +40,7 @@ async function findInverted(client: Route53Client, edge: AssembledStack): Promis
   if (inverted.length === 0)
     return { subject, verdict: 'ok', detail: 'the region receives traffic while it is healthy' };
   const detail = `traffic is routed away because these health checks are inverted: ${inverted.sort().join(', ')}`;
+  // `away` is a shell function from the runbook. It updates the health checks of the region in `$R`.
   const remedy = `once the region is healthy: R=${edge.region}; away --no-inverted (see docs/runbook.md)`;
   return { subject, verdict: 'fault', detail, remedy };
 }

@@ -1,5 +1,6 @@
 /**
- * Checks for IAM service-linked roles. AWS does not create all of them automatically, and a deploy fails without them.
+ * `picl-idp doctor` check that the required IAM service-linked roles exist. AWS does not create all of them
+ * automatically, and a deploy fails without them.
  */
 
 import { bounded, using } from '../../app/cli/aws.ts';

@@ -1,4 +1,8 @@
-/** Checks that the SES identity of the public zone can be created, or can be used where `mail.reuseIdentityIn` says that it exists. */
+/**
+ * `picl-idp doctor` check for the SES identity of the public zone's domain.
+ * By default the deploy creates the identity, so it must not exist outside the stack. In a region that
+ * `mail.reuseIdentityIn` lists, the identity must already exist and be verified.
+ */
 
 import type { GetEmailIdentityResponse } from '@aws-sdk/client-sesv2';
 import { bounded, using } from '../../app/cli/aws.ts';
@@ -46,7 +50,10 @@ async function findIdentity(stack: AssembledStack, domain: string): Promise<Find
   );
 }
 
-/** The identity's physical id is its domain. So is that of a DNS record at the zone's apex, hence the logical id. */
+/**
+ * Whether the deployed stack contains the identity. An identity's physical id is its domain name. A DNS record at the
+ * zone apex has the same physical id, so the logical id is checked too.
+ */
 async function ownsIdentity({ name, region }: AssembledStack, domain: string): Promise<boolean> {
   const { CloudFormationClient } = (await import('@aws-sdk/client-cloudformation')).default;
   const ids = await using(new CloudFormationClient({ region }), (client) => physicalIds(client, name));

@@ -1,4 +1,7 @@
-/** Checks that the account has left the SES sandbox, in which it can send only to verified addresses. */
+/**
+ * `picl-idp doctor` check that the account has left the SES sandbox, in which it can send only to verified email
+ * addresses.
+ */
 
 import { bounded, using } from '../../app/cli/aws.ts';
 import { servingRegions } from '../../regions/derived.ts';

@@ -1,4 +1,8 @@
-/** Finds stacks and resources that have one of our fixed names but are not ours. A deploy would fail on them, or replace a foreign stack. */
+/**
+ * `picl-idp doctor` check for foreign stacks and resources, which have a name that the templates use but were not
+ * created by this app.
+ * A foreign resource would make the deploy fail. A foreign stack would be overwritten.
+ */
 
 import { using } from '../../app/cli/aws.ts';
 import { type AssembledStack, resourcesOf } from '../assembly.ts';
@@ -26,7 +30,7 @@ export const nameConflictsCheck: Check = {
 async function findInRegion(region: string, stacks: readonly AssembledStack[]): Promise<readonly Finding[]> {
   const { CloudFormationClient } = (await import('@aws-sdk/client-cloudformation')).default;
   const findings: Finding[] = [];
-  // In sequence, because AWS throttles many calls at once.
+  // Check one stack at a time to avoid API throttling.
   for (const stack of stacks) {
     const ids = await using(new CloudFormationClient({ region }), (client) => physicalIds(client, stack.name));
     findings.push(...findForeignStack(stack, ids), ...(await findForeignResources(stack, ids)));
@@ -35,6 +39,7 @@ async function findInRegion(region: string, stacks: readonly AssembledStack[]): 
 }
 
 function findForeignStack(stack: AssembledStack, ids: ReadonlyMap<string, string>): readonly Finding[] {
+  // A deployed stack is foreign if it shares no logical id with the template.
   if (ids.size === 0 || [...ids.keys()].some((id) => id in stack.template.Resources)) return [];
   const detail = `the stack ${stack.name} exists and has none of our resources: a deploy would delete the ${ids.size} that it has`;
   const remedy =
@@ -53,7 +58,8 @@ async function findForeignResources(
     const { Type: type, Properties: properties = {} } = resource;
     const lookup = NAME_LOOKUPS[type];
     const name = lookup && properties[lookup.property];
-    // The physical id of each of these types is the name, or an ARN or URL that contains it.
+    // Skip a resource that the stack already owns. Its physical id is then the name itself, or an ARN or URL that
+    // contains the name.
     if (lookup === undefined || typeof name !== 'string' || ids.get(id)?.includes(name) === true) continue;
     try {
       if (!(await lookup.exists({ region, name, properties }))) continue;

@@ -1,4 +1,4 @@
-/** Lookups, by resource type, that check whether a name is already in use in AWS. */
+/** Lookups, by resource type, that `picl-idp doctor` uses to check whether a name is already in use in AWS. */
 
 import { bounded, isAwsError, using } from '../../app/cli/aws.ts';
 import type { Properties } from '../assembly.ts';
@@ -13,15 +13,21 @@ interface NameLookup {
   readonly kind: string;
   /** The template property that holds the name. */
   readonly property: string;
-  /** @default - delete it, or rename the environment */
+  /** How to resolve a conflict. @default - delete the existing resource, or rename the environment */
   readonly remedy?: string;
   exists(resource: NamedResource): Promise<boolean>;
 }
 
-/** Exceeds the record sets of any one name: one per type, and one per region with latency routing. */
+/**
+ * The page size for listing record sets. One page covers a DNS name, which has one record set per type (and per region
+ * with latency routing).
+ */
 const RECORD_SETS_MAX = 100;
 
-/** Log groups and Image Builder components are in `orphaned-resources.ts`, the SES identity in `mail-identity.ts`. */
+/**
+ * Other files check the remaining types: `orphaned-resources.ts` checks log groups and Image Builder components, and
+ * `mail-identity.ts` checks the SES identity.
+ */
 export const NAME_LOOKUPS: Readonly<Partial<Record<string, NameLookup>>> = {
   'AWS::KMS::Alias': {
     kind: 'KMS alias',
@@ -95,7 +101,7 @@ export const NAME_LOOKUPS: Readonly<Partial<Record<string, NameLookup>>> = {
   'AWS::Backup::BackupVault': {
     kind: 'backup vault',
     property: 'BackupVaultName',
-    // DescribeBackupVault reports a missing vault as AccessDenied.
+    // Lists the vaults, because DescribeBackupVault reports a missing vault as AccessDenied.
     async exists({ region, name }) {
       const { BackupClient, paginateListBackupVaults } = (await import('@aws-sdk/client-backup')).default;
       return using(new BackupClient({ region }), async (client) => {
@@ -116,7 +122,8 @@ export const NAME_LOOKUPS: Readonly<Partial<Record<string, NameLookup>>> = {
 
 async function hasConflictingRecord({ region, name, properties }: NamedResource): Promise<boolean> {
   const { HostedZoneId: zoneId, Type: type, Region: latencyRegion } = properties;
-  // A zone that is a reference is a private zone that our stacks create.
+  // A zone id that is not a literal refers to a private zone that this app creates, so there is nothing to conflict
+  // with.
   if (typeof zoneId !== 'string') return false;
   const { ListResourceRecordSetsCommand, Route53Client } = (await import('@aws-sdk/client-route-53')).default;
   const list = new ListResourceRecordSetsCommand({

@@ -1,4 +1,4 @@
-/** Finds orphaned resources that would block a deploy or a stack deletion. */
+/** `picl-idp doctor` check for orphaned resources that would block a deploy or a stack deletion. */
 
 import type { EC2Client } from '@aws-sdk/client-ec2';
 import { bounded, using } from '../../app/cli/aws.ts';

@@ -1,4 +1,4 @@
-/** Checks that each region's service quotas cover the environment at maximum scale. */
+/** `picl-idp doctor` check that each region's service quotas cover the environment at maximum scale. */
 
 import type { _InstanceType, EC2Client } from '@aws-sdk/client-ec2';
 import { bounded, using } from '../../app/cli/aws.ts';
@@ -7,6 +7,7 @@ import { type InstanceGroup, instanceGroups } from '../instance-groups.ts';
 import { type Check, checkEach, type Finding, regionsOf } from './finding.ts';
 
 interface Quota {
+  /** The quota's label in the finding's subject. Scripts select findings by subject, so the label must not change. */
   readonly what: string;
   readonly service: string;
   readonly code: string;

@@ -1,4 +1,7 @@
-/** Verifies the templates' assumptions about each region: Availability Zones, instance types, prefix lists and AMIs. */
+/**
+ * `picl-idp doctor` check of the templates' assumptions about each region: Availability Zones, instance types, prefix
+ * lists and AMIs.
+ */
 
 import type { _InstanceType, EC2Client } from '@aws-sdk/client-ec2';
 import { bounded, using } from '../../app/cli/aws.ts';
@@ -18,7 +21,10 @@ const PREFIX_LIST = /"(?:Destination|Source)PrefixListId":"(pl-[0-9a-f]+)"/g;
 const SSM_IMAGE = 'ssm:';
 const MIB_PER_GIB = 1024;
 
-/** AZ names map to different AZ ids in each account. Cassandra racks use the id, but instances are placed by name. */
+/**
+ * Checks that each configured AZ name has the configured AZ id, because the mapping differs between accounts. Cassandra
+ * racks use the id, but instances are placed by name.
+ */
 const zones: Lookup = async (client, { region }) => {
   const subject = `zones ${region.name}`;
   const { DescribeAvailabilityZonesCommand } = (await import('@aws-sdk/client-ec2')).default;

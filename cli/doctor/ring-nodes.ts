@@ -1,4 +1,4 @@
-/** Finds Cassandra nodes that are down, and for how long. */
+/** `picl-idp doctor` check that reports which Cassandra nodes are down, and for how long. */
 
 import type { PlannedNode } from '../../app/cassandra/admin/cluster-plan.ts';
 import type { CqlSession } from '../../app/cassandra/admin/cql-session.ts';
@@ -17,8 +17,8 @@ export async function checkNodeHeartbeats(session: CqlSession, target: ClusterTa
 }
 
 /**
- * Reports nodes without a heartbeat. Nodes that have been down for longer than the hint window also need a repair. Once
- * a node is back, `ring status` shows what it missed.
+ * Reports nodes without a heartbeat. A node that has been down for longer than the hinted handoff window also needs a
+ * repair. After the node is back up, `picl-idp ring status` shows whether it missed writes.
  */
 export async function downNodesFinding(
   downNodes: readonly PlannedNode[],
@@ -46,8 +46,8 @@ export async function downNodesFinding(
 }
 
 /**
- * Returns each node's downtime in ms, by address. Uses the longest value that any peer reports, because a restarted
- * peer underreports it.
+ * Returns each node's downtime in ms, by IP address. Uses the longest value that any peer reports, because a restarted
+ * peer underreports the downtime.
  */
 async function readDowntimes(
   { openHosts }: Pick<ClusterTarget, 'openHosts'>,

@@ -1,4 +1,4 @@
-/** Finds Cassandra nodes whose repair is overdue. A repair must run before tombstones expire. */
+/** `picl-idp doctor` check for Cassandra nodes whose repair is overdue. A repair must run before tombstones expire. */
 
 import { REPAIR_DAYS_MAX } from '../../app/cassandra/node/config.ts';
 import type { ClusterTarget } from '../cassandra/cluster/target.ts';
@@ -14,6 +14,7 @@ export async function checkRepairs({
   const reports = await Promise.all(
     plan.nodes.map(async ({ name, ...node }) => {
       const overview = await hosts.ask({ name, ...node }, 'overview').catch(() => undefined);
+      // `days` is the age of the node's last repair.
       return { name, days: overview?.repairs?.days };
     }),
   ).finally(() => hosts.close());

@@ -1,4 +1,7 @@
-/** Checks that Auto Scaling can decrypt images that another account bakes. That takes a KMS grant, which no template can create. */
+/**
+ * `picl-idp doctor` check that Auto Scaling can decrypt AMIs that are baked (built) in another AWS account.
+ * Auto Scaling needs a KMS grant for this. CloudFormation cannot create grants, so `--fix` creates it.
+ */
 
 import type { GrantOperation } from '@aws-sdk/client-kms';
 import { awsErrorText, bounded, isAwsError, using } from '../../app/cli/aws.ts';
@@ -46,7 +49,7 @@ async function checkGrant({ environment, fix }: CheckContext, region: string): P
     try {
       KeyId = (await client.send(new kms.DescribeKeyCommand({ KeyId: alias }), bounded())).KeyMetadata?.Arn;
     } catch (error) {
-      // KMS reports a missing key of another account as denied access.
+      // If a key in another account does not exist, KMS returns AccessDeniedException.
       if (!isAwsError(error, 'NotFoundException', 'AccessDeniedException')) throw error;
       const detail = `${alias} cannot be read: ${awsErrorText(error)}`;
       return { subject, verdict: 'fault', detail, remedy: `with credentials of account ${owner}: ${BAKE_COMMAND}` };

@@ -1,4 +1,7 @@
-/** Checks that load balancers report healthy targets per Availability Zone, which the empty-AZ alarms depend on. */
+/**
+ * `picl-idp doctor` check that load balancers report healthy targets per Availability Zone (AZ). The alarms for an AZ
+ * without healthy instances depend on this.
+ */
 
 import type { CloudWatchClient, Metric } from '@aws-sdk/client-cloudwatch';
 import { bounded } from '../../app/cli/aws.ts';

@@ -1,4 +1,7 @@
-/** Reads `regions/accepted-changes.txt`, which lets rejected changes pass CI and shows reviewers that they are intended. */
+/**
+ * Reads `regions/accepted-changes.txt`. A line in that file lets a change pass `npm run guard` that would otherwise be
+ * rejected, and shows reviewers that the change is intended.
+ */
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,9 +11,12 @@ import { BaseRefused } from './base.ts';
 export const ACCEPTED_FILE = 'regions/accepted-changes.txt';
 
 export interface Accepted {
-  /** Names as the guard prints them: `STACK/LOGICAL-ID` or `STACK`. */
+  /** The accepted resources and stacks, as the guard prints them: `STACK/LOGICAL-ID` or `STACK`. */
   readonly resources: readonly string[];
-  /** Environments that were never deployed from the base commit. `releases` stands for the stacks that bake images. */
+  /**
+   * Environments that were never deployed from the base commit (the commit that the change is compared with). The name
+   * `releases` means the stacks that build AMIs.
+   */
   readonly neverDeployed: readonly string[];
 }
 
@@ -24,8 +30,10 @@ export function readAccepted(base: string, folder: string): Accepted {
 }
 
 /**
- * Finds the commit after the base that added a `never-deployed` line, if more changes followed it. The environment may have been deployed from
- * that commit, so later changes must be compared with it.
+ * Finds the latest commit after `base` that changed a `never-deployed` line. The environment may have been deployed
+ * from that commit, so later changes must be compared with that commit.
+ * @returns undefined if there is no such commit, if nothing has changed since that commit, or if the working tree adds
+ * another `never-deployed` line.
  */
 export function supersededDeclaration(base: string, folder: string): string | undefined {
   if (readAccepted('HEAD', folder).neverDeployed.length > 0) return undefined;
@@ -35,7 +43,10 @@ export function supersededDeclaration(base: string, folder: string): string | un
   return tryGit(folder, 'diff', '--name-only', commit) === '' ? undefined : commit;
 }
 
-/** Lines that already exist in the base are ignored, so a line accepts only the change that adds it. */
+/**
+ * Parses the lines that are in `after` but not in `before`. A line therefore accepts only the change that adds the
+ * line.
+ */
 export function parseAccepted(before: string, after: string): Accepted {
   const added = linesOf(after);
   for (const line of linesOf(before)) if (added.includes(line)) added.splice(added.indexOf(line), 1);

@@ -1,4 +1,7 @@
-/** Finds the base commit of a comparison and reads its snapshots. */
+/**
+ * Finds the base commit that `npm run guard` and `npm run review` compare with, and reads its CloudFormation template
+ * snapshots.
+ */
 
 import { readFilesAt, tryGit } from '../git.ts';
 import { parseSnapshots, SNAPSHOTS, type Snapshots } from './snapshot.ts';

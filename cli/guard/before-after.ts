@@ -1,4 +1,7 @@
-/** Pairs the stacks and resources of the base commit (`before`) with those of the working tree (`after`). */
+/**
+ * Pairs the stacks and resources of the base commit (`before`) with those of the working tree (`after`), for
+ * `npm run guard` and `npm run review`.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
 import {
@@ -23,22 +26,27 @@ export interface BeforeAfter {
 /** A resource together with its previous version. */
 export interface ResourcePair extends StackResource {
   readonly former: Resource;
-  /** The properties of `former`. */
+  /** The resource's properties in the base commit. */
   readonly old: Properties;
-  /** The properties of `resource`. */
+  /** The resource's properties in the working tree. */
   readonly now: Properties;
 }
 
-/** The pseudo-environment under which the shared image-baking stacks are reported. */
+/**
+ * The environment name that reports use for the shared stacks that build AMIs. Those stacks belong to no real
+ * environment.
+ */
 export const RELEASES = 'releases';
 const STACK_NAME = /^([a-z0-9]+)-([a-z]{2}(?:-[a-z]+)+-\d)(?:-(.+))?$/;
 const ACCOUNTS = /\barn:aws[a-z-]*:[a-z0-9-]+:[a-z0-9-]*:(\d{12}):/g;
 const NO_ACCOUNT = '000000000000';
 
 /**
- * Reconstructs a commit's stacks from its snapshots.
+ * Reconstructs the base commit's stacks from its snapshots.
  * @param templates keyed by stack name.
- * @param recorded stack settings, keyed by stack name. Older commits have none, so they are derived from the templates.
+ * @param after the working tree's stacks. They supply the values that snapshots do not record, such as dependencies.
+ * @param recorded stack settings, keyed by stack name. Older commits did not record settings, so the settings are then
+ * derived from the templates.
  */
 export function stacksBefore(
   templates: Templates,
@@ -55,7 +63,8 @@ export function stacksBefore(
       mostFrequentAccount(ownTemplates) ??
       after.find((stack) => environmentOf(stack) === environment)?.account ??
       NO_ACCOUNT;
-    // In older commits, the image-baking stacks and environments that retain data had termination protection.
+    // In older commits, termination protection was on for the stacks that build AMIs and for environments that retain
+    // data.
     const terminationProtection =
       environment === RELEASES || ownTemplates.some(({ Resources: all }) => Object.values(all).some(isRetained));
     return own.map((part) => {

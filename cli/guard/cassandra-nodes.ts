@@ -1,6 +1,6 @@
 /**
- * Detects changes that would break the Cassandra cluster: removing a node, changing its identity, or lowering
- * replication.
+ * `npm run guard` rules for changes that would break the Cassandra cluster: removing a node, changing its name or
+ * location, or lowering replication.
  */
 
 import type { VolumeConfig } from '../../app/cassandra/node/configuration/volume.ts';
@@ -11,8 +11,8 @@ import { type BeforeAfter, environmentOf } from './before-after.ts';
 import type { Refusal } from './refusal.ts';
 
 /**
- * Settings that a node records on its volume at first start and verifies at every restart. The type keeps this list
- * complete.
+ * Settings that a node records on its volume at first start and verifies at every restart, each with its label for
+ * messages. The key type makes the compiler report a missing setting.
  */
 const IMMUTABLE_SETTINGS: Readonly<
   Record<Exclude<keyof VolumeConfig, 'RING_NODE_DATA_FOLDER' | 'RING_NODE_VOLUME'>, string>
@@ -25,12 +25,12 @@ const IMMUTABLE_SETTINGS: Readonly<
 
 export interface TemplateNode {
   readonly name: string;
-  /** Environment, region and name. */
+  /** Identifies the node across commits by its environment, region and name. */
   readonly key: string;
   readonly volume: StackResource;
   /** The launch template whose instance attaches the volume. */
   readonly launch: StackResource | undefined;
-  /** From the user data. */
+  /** The `NAME=value` settings in the launch template's user data. */
   readonly settings: Readonly<Record<string, string>>;
 }
 
@@ -76,7 +76,7 @@ export function diffCassandraNodes({ before, after }: BeforeAfter): NodeChanges 
   };
 }
 
-/** Positive when the node's data center gets more replicas. */
+/** Returns the change in the replication factor of the node's data center: positive for an increase. */
 export function replicasAdded({ old, now }: NodeChanges['kept'][number]): number {
   return Number(now.settings['RING_NODE_REPLICATION_FACTOR']) - Number(old.settings['RING_NODE_REPLICATION_FACTOR']);
 }
@@ -112,6 +112,8 @@ function removalObstacle({ settings, volume }: TemplateNode, { removed, kept }: 
   }
   const isInRack = ({ old }: NodeChanges['kept'][number]) =>
     old.volume.stack.region === volume.stack.region && old.settings['RING_NODE_RACK'] === settings['RING_NODE_RACK'];
+  // `claims` marks the witness (the tie-breaking node in a third region), which can be removed even as the only
+  // node of its rack.
   if (settings['RING_NODE_HOLDS'] === 'claims' || kept.some(isInRack)) return undefined;
   return '`ring remove` cannot remove the only node of a rack. First add another node to its zone in a separate change.';
 }
@@ -130,6 +132,7 @@ function identityRefusals({ old, now }: NodeChanges['kept'][number]): readonly R
 
 function replicationRefusals(pair: NodeChanges['kept'][number]): readonly Refusal[] {
   const { old, now } = pair;
+  // A full replica becomes a witness, which stores only claims (globally unique rows).
   const losesRows = old.settings['RING_NODE_HOLDS'] === 'everything' && now.settings['RING_NODE_HOLDS'] === 'claims';
   if (!losesRows && !(replicasAdded(pair) < 0)) return [];
   return [

@@ -1,4 +1,7 @@
-/** Finds the deployed resources that a template change would delete or replace. */
+/**
+ * Finds the deployed resources that a template change would delete or replace, for `npm run guard` and
+ * `npm run review`.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
 import { fullDiff, type ResourceDifference, ResourceImpact } from '@aws-cdk/cloudformation-diff';
@@ -8,14 +11,16 @@ import { dataLostWith, immutableProperties } from './stateful.ts';
 /** Templates by stack name. */
 export type Templates = ReadonlyMap<string, Template>;
 
+/** A deployed resource that the change deletes, replaces, orphans or stops protecting. */
 export interface Loss {
   /** Stack and logical id, as in `prod-us-east-1-data/RingRing1NodeVolume`. */
   readonly resource: string;
   readonly type: string;
+  /** The effect on the resource. `is left behind`: it is orphaned. `is retained no more`: it loses a Retain policy. */
   readonly fate: 'is replaced' | 'may be replaced' | 'is deleted' | 'is left behind' | 'is retained no more';
   /** The changed properties that force a replacement, and any Retain policies that were dropped. */
   readonly because: readonly string[];
-  /** The logical id of a new resource that appears to be this one, renamed. */
+  /** If the resource appears to have been renamed, its new logical id. */
   readonly movedTo?: string;
   /** Describes the data that is lost. Undefined for stateless resources. */
   readonly lost?: string;
@@ -78,6 +83,7 @@ function compareStack(
   const changes = Object.entries(diff.resources.changes).filter(([, { isDifferent }]) => isDifferent);
   const added = changes.filter(([, { isAddition }]) => isAddition);
   const losses = changes.flatMap(([id, change]) => {
+    // DNS records are stateless, but removing the last record for a public name counts as a loss too.
     const loss = lossOf(stack, id, change, added);
     if (loss === undefined) return [];
     const [name] = publicName({ Type: loss.type, Properties: change.oldProperties ?? {} });

@@ -45,7 +45,9 @@ export function compareWithCommit(wanted: string | undefined, folder: string): C
   const after = synthesizeNow().map(asSnapshot);
   requireFreshSnapshots(base, snapshots, folder);
   const before = stacksBefore(snapshots.templates, after, snapshots.stackSettings);
-  // The default base does not move until a `never-deployed` line is pushed. Later commits must still be guarded.
+  // An environment that an unpushed commit declared `never-deployed` may have been deployed since, while the default
+  // base is still older than that commit. Compare such an environment with the declaring commit, so that later changes
+  // are still checked.
   const declared = wanted === undefined ? supersededDeclaration(base, folder) : undefined;
   if (declared === undefined) return { base, snapshots, comparison: compareStacks({ before, after }, accepted) };
   const later = readBase(declared, folder);
@@ -98,7 +100,10 @@ function refusedMove(stack: AssembledStack, account: string): readonly Refusal[]
   ];
 }
 
-/** Stacks that need a deploy although the CDK's diff is empty: for example, only their tags differ. */
+/**
+ * Lists the stacks that need a deploy although the CDK's diff is empty, for example because only their stack tags
+ * differ.
+ */
 function changedOutsideResources(
   { before, after }: BeforeAfter,
   known: readonly StackSummary[],

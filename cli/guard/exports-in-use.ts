@@ -1,4 +1,7 @@
-/** Detects exports that are removed or changed while a deployed stack imports them. CloudFormation rejects both. */
+/**
+ * `npm run guard` rule for exports that are removed or changed while a deployed stack imports them. CloudFormation
+ * rejects both changes.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
 import { type AssembledStack, keyOf, referredId, type TemplateValue } from '../assembly.ts';
@@ -74,6 +77,7 @@ function removedExportRefusal(
 
 interface ExportChange {
   readonly verb: string;
+  /** The steps of the workaround. */
   readonly way: readonly string[];
 }
 

@@ -1,4 +1,7 @@
-/** Detects property changes that AWS rejects on an existing resource, even though its type supports updates. */
+/**
+ * `npm run guard` rules for property changes that AWS rejects on an existing resource, even though the resource type
+ * supports updates.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
 import { asObject, keyOf, type Properties, type TemplateValue } from '../assembly.ts';
@@ -6,6 +9,7 @@ import { type BeforeAfter, pairsOf, type ResourcePair } from './before-after.ts'
 import type { Refusal } from './refusal.ts';
 import { immutableProperties } from './stateful.ts';
 
+/** A finding: the change (`what`), the reason that AWS rejects it (`why`) and the steps of a workaround (`way`). */
 type Reason = Omit<Refusal, 'resource'>;
 
 /** Rules by resource type, based on the CloudFormation and service API documentation. */

@@ -1,4 +1,4 @@
-/** Detects new resources whose unique name is still in use by an old resource. */
+/** `npm run guard` rule for new resources whose unique name is still in use by an old resource. */
 
 import {
   type AssembledStack,
@@ -22,6 +22,7 @@ export function refusedNames({ before, after }: BeforeAfter, losses: readonly Lo
   const old = resourcesByKey(before);
   const created = resourcesOf(after, ...NAMED_TYPES).filter((entry) => {
     const loss = replaced.get(keyOf(entry));
+    // A replacement cannot conflict if it is caused by a change to the unique name itself.
     if (loss !== undefined) return !loss.because.some((property) => isInUniqueKey(entry.resource, property));
     return !old.has(keyOf(entry));
   });

@@ -1,8 +1,14 @@
-/** The snapshot of settings in `regions/` that an operator command applies, and that templates therefore may not show. */
+/**
+ * Builds the snapshot of operator settings. These are the settings in `regions/` that a `picl-idp` command applies
+ * instead of CloudFormation, so a template diff may not show a change to them.
+ */
 
 import type { Environment } from '../../regions/schema.ts';
 
-/** By environment, the settings that `picl-idp logs init` applies, by their path in `shape.twoRegions`. */
+/**
+ * The OpenSearch settings that `picl-idp logs init` applies. The outer key is the environment name, and the inner key
+ * is the setting's path under `shape.twoRegions`.
+ */
 export type OperatorSettings = Readonly<Record<string, Readonly<Record<string, number>>>>;
 
 /** Relative to the snapshots directory. */

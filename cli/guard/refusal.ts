@@ -1,4 +1,7 @@
-/** The guard's finding for a change that must not be deployed as it is. */
+/**
+ * The finding that `npm run guard` reports for a change that must not be deployed as it is. Its fields appear in
+ * `--json` output.
+ */
 
 /** A change that AWS would reject in any account, or that would break the running system. */
 export interface Refusal {
@@ -9,6 +12,7 @@ export interface Refusal {
    * merged.
    */
   readonly what: string;
+  /** The reason that the change is rejected. */
   readonly why: string;
   /** The workaround, as steps. Empty if `commands` is sufficient. */
   readonly way: readonly string[];
@@ -16,9 +20,9 @@ export interface Refusal {
   readonly commands?: readonly string[];
   /** Set if AWS would apply the change but it would break the system. */
   readonly isBreaking?: true;
-  /** Set if `commands` deploys part of the change before the rest. */
+  /** Set if only the deploy order is a problem. `commands` then deploys one part of the change before the rest. */
   readonly isMatterOfOrder?: true;
-  /** Whether `regions/accepted-changes.txt` accepts it. */
+  /** Set if `regions/accepted-changes.txt` accepts the change. */
   readonly isAccepted?: true;
 }
 

@@ -1,4 +1,4 @@
-/** Formats the guard's result as text. */
+/** Formats the result of `npm run guard` as text. */
 
 import { ACCEPTED_FILE } from './accepted.ts';
 import { type Changes, type Loss, RETAINED_TEXT, type StackSummary } from './changes.ts';

@@ -1,4 +1,7 @@
-/** Creates and parses template snapshots: one file per stack, with release-dependent hashes masked. */
+/**
+ * Creates and parses the CloudFormation template snapshots that `npm run guard` compares with. Each stack has one file,
+ * in which release-dependent hashes are masked.
+ */
 
 import { readdirSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
@@ -88,7 +91,11 @@ function snapshotPath({ name, environment, layer, region }: AssembledStack): str
   return `${name.replace(`-${region}`, '')}/${region}.json`;
 }
 
-/** Omits the not-baked rule: it follows from the placeholder image id, and a first bake should change only image ids. */
+/**
+ * Serializes a template with its hashes masked. Omits the CloudFormation rule that blocks a deploy until the AMIs are
+ * baked (built). The placeholder AMI id already shows that state, and the diff of the first bake should contain only
+ * AMI ids.
+ */
 function snapshotText({ template: { Rules: rules = {}, ...sections } }: AssembledStack): string {
   const { [NOT_BAKED_RULE]: _, ...others } = rules;
   const template = Object.keys(others).length === 0 ? sections : { ...sections, Rules: others };

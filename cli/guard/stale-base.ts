@@ -1,4 +1,7 @@
-/** Detects a base commit whose snapshots are older than its sources. A comparison with them could miss a loss. */
+/**
+ * Detects a base commit whose template snapshots are out of date with its sources. If `npm run guard` compared with
+ * stale snapshots, it could miss a change that loses data.
+ */
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,17 +12,21 @@ import { git, readFilesAt, tryGit } from '../git.ts';
 import { BaseRefused } from './base.ts';
 import { parseSnapshots, SNAPSHOTS, type Snapshots, snapshotsOf } from './snapshot.ts';
 
-/** A change of these usually changes templates. */
+/** The paths that define the infrastructure. A change under these paths usually changes the templates. */
 const TOPOLOGY = ['regions', 'lib', 'cdk.json'];
 const LOCKFILE = 'package-lock.json';
-/** Older commits have the code of `cli/` in `operator/` and `tools/`. */
+/**
+ * The paths that are needed to synthesize a commit. In older commits, the code of `cli/` is in `operator/` and
+ * `tools/`.
+ */
 const SYNTHESIS_INPUTS = [...TOPOLOGY, 'app', 'cli', 'operator', 'tools', 'package.json', LOCKFILE];
-/** Synthesis takes seconds. */
+/** A generous limit, since synthesis normally takes seconds. */
 const SYNTHESIS_TIMEOUT_MS = 300_000;
 
 /**
- * Synthesizes the commit only if its topology changed after its snapshots last did.
- * @throws BaseRefused when the snapshots are stale.
+ * Checks that a commit's snapshots match its sources. To save time, the commit is synthesized only if its
+ * infrastructure sources changed after the last snapshot update.
+ * @throws BaseRefused if the snapshots are stale.
  */
 export function requireFreshSnapshots(commit: string, snapshots: Snapshots, folder: string): void {
   const written = git(folder, 'rev-list', '-1', commit, '--', SNAPSHOTS);
@@ -46,11 +53,15 @@ function staleStacks(recorded: Snapshots, actual: Snapshots): readonly string[] 
   });
 }
 
-/** @returns undefined if the commit needs another version of the CDK, which may write other templates, or does not synthesize. */
+/**
+ * Synthesizes a commit in a temporary directory.
+ * @returns undefined if synthesis fails, or if the commit pins a different CDK version (which may produce different
+ * templates).
+ */
 function synthesizeCommit(commit: string, folder: string): readonly AssembledStack[] | undefined {
   const lockfile = tryGit(folder, 'show', `${commit}:./${LOCKFILE}`) ?? '{}';
   if (cdkVersion(lockfile) !== cdkVersion(readFileSync(join(folder, LOCKFILE), 'utf8'))) return undefined;
-  // Inside the project, so that Node finds its node_modules.
+  // The directory is inside the project, so that Node resolves packages from the project's node_modules.
   mkdirSync(join(folder, '.build'), { recursive: true });
   const root = mkdtempSync(join(folder, '.build', 'base-'));
   try {

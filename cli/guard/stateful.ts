@@ -1,11 +1,15 @@
-/** Lists the stateful resource types, whose data a redeploy cannot restore. */
+/**
+ * Lists the stateful resource types, whose data a redeploy cannot restore. `npm run guard` rejects changes that delete
+ * or replace them.
+ */
 
 interface Stateful {
   /** Describes what is lost when the resource is deleted. */
   readonly lost: string;
   /**
-   * Immutable properties: changing one fails or replaces the resource. CloudFormation's published specification does
-   * not mark them, but their documentation does. Written from memory.
+   * Immutable properties. Changing one of them either fails or replaces the resource. CloudFormation's resource
+   * specification does not mark them as immutable, but the AWS documentation does. These lists were written from
+   * memory.
    */
   readonly fixed?: readonly string[];
 }

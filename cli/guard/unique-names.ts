@@ -1,4 +1,7 @@
-/** Uniqueness constraints by resource type: a name, an address, or a one-per-parent attachment. */
+/**
+ * The AWS uniqueness constraints that `npm run guard` checks, by resource type: a name, an IP address, or an attachment
+ * that a parent resource can have only once.
+ */
 
 import {
   type AssembledStack,

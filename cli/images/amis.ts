@@ -1,4 +1,6 @@
-/** Looks up and validates AMIs in one region. */
+/**
+ * Looks up and validates AMIs in one region, for the `bake` (build AMIs) and `verify` subcommands of `npm run release`.
+ */
 
 import { DescribeImagesCommand, type EC2Client, type Image } from '@aws-sdk/client-ec2';
 import { imageTags, RELEASE_OWNER } from '../../lib/image/image-names.ts';
@@ -25,7 +27,9 @@ export async function findBakedAmi(ec2: EC2Client, content: ImageContent): Promi
   return newest?.ImageId;
 }
 
-/** Uses a filter, because a request by id fails if the AMI does not exist. */
+/**
+ * Returns the AMI, or undefined if it does not exist. Uses a filter, because a request by id fails for a missing AMI.
+ */
 export async function describeAmi(ec2: EC2Client, id: string): Promise<Image | undefined> {
   const { Images: found = [] } = await ec2.send(
     new DescribeImagesCommand({ Filters: [{ Name: 'image-id', Values: [id] }] }),

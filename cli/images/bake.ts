@@ -1,6 +1,6 @@
 /**
- * `bake`: runs the release stacks' Image Builder pipelines and finds the resulting AMIs. A rerun bakes only missing
- * images.
+ * `npm run release -- bake`: builds AMIs by running the release stacks' Image Builder pipelines. A rerun builds only
+ * the missing AMIs.
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,7 +15,7 @@ import { CONTENT_HASH_TAG, releasePipelineArn } from '../../lib/image/image-name
 import type { BakeLocation, ImageKind } from '../../regions/derived.ts';
 import { findBakedAmi, type ImageContent } from './amis.ts';
 
-/** Building, testing and distributing normally take about 30 minutes in total. */
+/** The time limit for one image. Building, testing and distributing it normally take about 30 minutes in total. */
 const BAKE_TIMEOUT_MS = 2 * 3_600_000;
 /** Terminal image states. */
 const TERMINAL_STATES = ['AVAILABLE', 'FAILED', 'CANCELLED', 'DEPRECATED', 'DELETED', 'DISABLED'];
@@ -29,7 +29,7 @@ export interface BakeDeps {
 }
 
 interface BakeOptions {
-  /** Where to bake, and which kinds. */
+  /** The regions to bake in, each with the image kinds (service or Cassandra) that it needs. */
   readonly locations: readonly BakeLocation[];
   readonly contentHashes: Readonly<Record<ImageKind, string>>;
 }

@@ -1,4 +1,7 @@
-/** The AMI subcommands of `npm run release`: `bake`, `verify` and `record`. */
+/**
+ * The AMI subcommands of `npm run release`: `bake` builds AMIs, `record` writes their ids to
+ * `regions/recorded-images.json`, and `verify` checks the recorded AMIs.
+ */
 
 import { EC2Client } from '@aws-sdk/client-ec2';
 import { ImagebuilderClient } from '@aws-sdk/client-imagebuilder';
@@ -66,7 +69,8 @@ async function bake(root: string, regions: readonly string[] | undefined): Promi
   for (const message of faults) printLine(message);
   if (faults.length > 0) process.exitCode = 1;
 
-  // Record a kind once its AMI exists in every region, even if an earlier run baked it.
+  // Record an image kind (`service`, or `ring` for Cassandra) once its AMI exists in every region, even if an earlier
+  // run baked it.
   const complete: Record<ImageKind, AmisByRegion> = { service: {}, ring: {} };
   const outcomes: string[] = [];
   for (const kind of IMAGE_KINDS) {
@@ -80,7 +84,10 @@ async function bake(root: string, regions: readonly string[] | undefined): Promi
   for (const outcome of outcomes) printLine(outcome);
 }
 
-/** An AMI belongs to the account that bakes it, so environments could not launch one baked in the wrong account. */
+/**
+ * Checks that the credentials are for the baking account. An AMI belongs to the account that bakes it, so the
+ * environments could not launch an AMI from a different account.
+ */
 async function checkAccount(locations: readonly BakeLocation[]): Promise<void> {
   const account = locations[0]?.account;
   const sts = new STSClient({ region: locations[0]?.region ?? 'us-east-1' });

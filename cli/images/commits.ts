@@ -1,4 +1,6 @@
-/** Uses git to find the commit that an image is built from, and how far the sources have moved since. */
+/**
+ * Uses git to find the commit that an AMI is built from, and to count the later commits that change the AMI's sources.
+ */
 
 import { tryGit } from '../git.ts';
 import { BUILD_SCRIPTS } from '../release/inputs.ts';

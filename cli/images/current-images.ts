@@ -1,4 +1,4 @@
-/** Computes the image content hashes of the working tree without building a release. */
+/** Computes the content hashes that identify the working tree's AMIs, without building a release. */
 
 import { imagesOf } from '../../lib/image/machine-image.ts';
 import { RELEASE_ID_CHARACTERS } from '../../lib/image/start-image.ts';
@@ -17,12 +17,13 @@ export function currentContentHashes(
   root: string,
   sharedWith: readonly string[] = [],
 ): Readonly<Record<ImageKind, string>> {
-  // The content hash depends only on the release hash. Only a deploy reads the release directory.
+  // `folder` can be empty: hashing needs only the release's hash, and only a deploy reads the release directory. `ring`
+  // is the Cassandra image.
   const { service, ring } = imagesOf({ folder: '', contentHash: hashReleaseInputs(root) }, sharedWith);
   return { service: service.contentHash, ring: ring.contentHash };
 }
 
-/** Describes the release that the working tree would bake. @param root the project root. */
+/** Describes the release that AMIs built from the working tree would contain. @param root the project root. */
 export function currentRelease(root: string): BakedRelease {
   const commit = committedSources(root);
   return {

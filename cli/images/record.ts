@@ -1,4 +1,7 @@
-/** Records AMIs of the current sources in `regions/recorded-images.json`, for the `bake` and `record` commands. */
+/**
+ * Records the AMIs built from the current sources in `regions/recorded-images.json`, for the `bake` and `record`
+ * subcommands of `npm run release`.
+ */
 
 import { imagesOfNodes } from '../../regions/baked-images.ts';
 import { accountsSharingImages, bakeLocations, IMAGE_KINDS, type ImageKind } from '../../regions/derived.ts';
@@ -9,10 +12,10 @@ import { readRecordedImages, withNewest, writeRecordedImages } from './recorded-
 export type AmisByRegion = Readonly<Record<string, string>>;
 
 /**
- * Writes the record. Use `verify` to check that the AMIs really match the sources.
- * @param given AMI ids by kind. A kind without ids is left unchanged.
- * @throws RangeError if a kind's regions differ from those that launch it, or if an AMI that a Cassandra node uses
- * would be replaced.
+ * Adds AMIs to the file. It does not check that they match the sources; `npm run release -- verify` does.
+ * @param given AMI ids by image kind. A kind without ids is left unchanged.
+ * @throws RangeError if the ids of a kind do not cover exactly the regions that need that kind, or if an AMI that a
+ * Cassandra node uses would be replaced.
  */
 export function recordImages(
   root: string,

@@ -1,4 +1,7 @@
-/** Reads and writes the recorded images and their release files, formatted for readable diffs. */
+/**
+ * Reads and writes `regions/recorded-images.json`, which lists the AMIs that environments launch, and the files that
+ * describe each AMI's release. The output is formatted for readable diffs.
+ */
 
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +16,8 @@ import {
 
 const FILE = 'regions/recorded-images.json';
 /**
- * A snapshot of the current release's settings. Templates omit defaults, so this file shows reviewers when one changes.
+ * The path of the snapshot of the current release's settings. Templates omit default values, so reviewers see a changed
+ * default only in this file.
  */
 export const SETTINGS_SNAPSHOT = 'test/stacks/settings.json';
 /** How many images are kept for rollbacks. */
@@ -25,9 +29,11 @@ export function readRecordedImages(root: string): RecordedImages {
   return withoutPlaceholders(recordedImagesSchema.parse(JSON.parse(readFileSync(join(root, FILE), 'utf8'))));
 }
 
-/** A release's id, as its instances report it, and the settings and schema that it expects. */
+/** A release that is installed in an AMI. */
 export interface BakedRelease {
+  /** The release id, as its instances report it. */
   readonly id: string;
+  /** The settings and the database schema that the release expects. */
   readonly reads: RecordedRelease;
 }
 
@@ -69,9 +75,10 @@ function replaceFile(file: string, text: string): void {
 }
 
 /**
- * Prepends an image and drops images owned by another account. Keeps the newest three, plus any older ones in use.
- * An entry with the same content hash is replaced. If it is in use it keeps its position, which determines the AMI of
- * unpinned nodes.
+ * Adds an image to the front of the list, and drops images that another account owns. Keeps the newest three images,
+ * plus any older image that is in use.
+ * An existing entry with the same content hash is replaced. If that entry is in use, its replacement keeps the same
+ * position, because the position determines the AMI of Cassandra nodes that pin no image.
  * @param inUse the AMI ids that Cassandra nodes launch from.
  */
 export function withNewest(

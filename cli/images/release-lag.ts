@@ -9,9 +9,9 @@ import { commitsSince } from './commits.ts';
 export interface ReleaseLag {
   /** The release id that the services report at `/__version__`. */
   readonly release: string;
-  /** Undefined if the release was baked from uncommitted sources. */
+  /** The commit that the release was built from. Undefined if the sources had uncommitted changes. */
   readonly commit: string | undefined;
-  /** The number of commits that a new bake would ship, or undefined if unknown. */
+  /** The number of commits that a new bake (AMI build) would ship, or undefined if unknown. */
   readonly commitsAhead: number | undefined;
 }
 

@@ -13,6 +13,7 @@ const STEPS: Readonly<Record<CaRotationStep, string>> = {
 
 interface AuthoritiesOptions {
   readonly json: boolean;
+  /** The path of a file that describes a Cassandra cluster, used instead of an environment. */
   readonly ring?: string;
   readonly contact?: Endpoint;
 }

@@ -1,7 +1,9 @@
 /**
- * Rotates the Cassandra and log-shipping CAs in three steps: `prepare` adds trust in the next CA, `promote` issues
- * certificates from it, and `retire` removes trust in the previous CA. Progress is derived from the secrets, so any
- * operator can resume an interrupted step.
+ * Rotates the Cassandra and log-shipping certificate authorities (CAs) for `picl-idp keys authorities`, in three steps:
+ * `prepare` adds trust in the next CA, `promote` issues certificates from it, and `retire` removes trust in the
+ * previous CA.
+ * Progress is derived from the secrets, so any operator can resume an interrupted step. Secret kinds that start with
+ * `ring-` belong to Cassandra.
  */
 
 import { X509Certificate } from 'node:crypto';
@@ -32,8 +34,8 @@ export interface CaRotationDeps {
    */
   readonly usedBy: (ringNode: string) => Promise<UsedCertificates | undefined>;
   /**
-   * Returns an error message if a password rotation is unfinished. Cassandra may then use a password that exists only
-   * in a secret's previous version, which another write would displace.
+   * Returns an error message if a password rotation is unfinished. During a rotation, the password that Cassandra
+   * accepts may exist only in the secret's previous version. Writing the secret again would discard that version.
    */
   readonly pendingPasswords: () => Promise<string | undefined>;
   /** Lists a role's instances launched before the given time. Instances read the role's secret at startup. */
@@ -42,7 +44,10 @@ export interface CaRotationDeps {
   readonly onWritten: (secret: DeclaredSecret, what: string) => void;
 }
 
-/** Log routers reload their certificate within hours, and log agents within a day. */
+/**
+ * The time to wait until all log certificates are reloaded. Log routers reload within hours, and log agents within a
+ * day.
+ */
 const LOG_CERTIFICATE_RELOAD_MS = 25 * 3_600_000;
 
 /** Reads all CA secrets: Cassandra's `nodes` and `clients`, and `log-authority`. */

@@ -8,12 +8,16 @@ import type { DeclaredSecret } from './declared-secrets.ts';
 import type { SecretStore } from './secret-store.ts';
 
 export interface CertificateValidity {
-  /** The earliest `notBefore` (`since`) and earliest `notAfter` (`until`) of a secret's certificates, in epoch ms. */
+  /** The earliest `notBefore` of the secret's certificates, in epoch ms. */
   readonly since: number;
+  /** The earliest `notAfter` of the secret's certificates, in epoch ms. */
   readonly until: number;
 }
 
-/** Whether the secret holds instance certificates, which are valid for two years. */
+/**
+ * Whether the secret holds TLS certificates for log shipping or for a Cassandra node (`ring-node`). They are valid for
+ * two years.
+ */
 export function hasCertificates({ kind }: Pick<DeclaredSecret, 'kind'>): boolean {
   return kind === 'log-certificate' || kind === 'ring-node';
 }

@@ -1,5 +1,6 @@
 /**
- * Extends `picl-idp keys` with the subcommands that need a checkout's environments: `init`, `renew` and `authorities`.
+ * Adds the `init`, `renew` and `authorities` subcommands to `picl-idp keys`. They read the environments in `regions/`,
+ * so they are available only in a source checkout.
  */
 
 import { Command, Option } from 'commander';
@@ -11,7 +12,10 @@ import type { InitOptions } from './init.ts';
 import type { PasswordsOptions } from './passwords.ts';
 import type { RenewOptions } from './renew.ts';
 
-/** On AWS, key sets are stored in Secrets Manager, so each rotation step downloads, edits and uploads one. */
+/**
+ * Help text for rotating signing keys on AWS, where each step downloads the key set from Secrets Manager, edits it and
+ * uploads it.
+ */
 const AWS_ROTATION_HELP = `
 An environment has two key sets: idp-key-set signs certificates, token-key-set signs access tokens. Each step of a rotation on AWS:
   (umask 077; aws secretsmanager get-secret-value --secret-id picl-idp/ENV/token-key-set \\
@@ -29,6 +33,7 @@ export function environmentKeysCommand(): Command {
 
 interface RenewCommandOptions extends RenewOptions, PasswordsOptions {
   readonly passwords: boolean;
+  /** The path of a file that describes a Cassandra cluster, used instead of an environment. */
   readonly ring?: string;
   readonly contact?: Endpoint;
 }

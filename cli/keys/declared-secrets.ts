@@ -1,4 +1,6 @@
-/** Lists the Secrets Manager secrets that an environment's templates create without a value. */
+/**
+ * Lists the Secrets Manager secrets that an environment's templates create empty, and that `picl-idp keys init` fills.
+ */
 
 import type { CertificateIdentity } from '../../app/cli/keys/certificates.ts';
 import { internalName, logAgentHost, ringNodeHost, type SecretName, secretName, stackName } from '../../lib/names.ts';
@@ -39,7 +41,10 @@ function logIdentityOf(environment: Environment, name: SecretName): CertificateI
   return name === 'log-agent' ? { domainNames: [logAgentHost(environment)] } : undefined;
 }
 
-/** Includes the load balancer's DNS name, because operators connect through it. */
+/**
+ * Returns the subject of a Cassandra node's certificates. It includes the load balancer's DNS name, because operators
+ * connect through the load balancer.
+ */
 function identityOf(environment: Environment, node: RingNode): CertificateIdentity {
   return { address: node.address, domainNames: [ringNodeHost(environment, node), internalName(environment, 'ring')] };
 }

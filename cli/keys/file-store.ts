@@ -1,4 +1,7 @@
-/** A file-backed `SecretStore`, used instead of Secrets Manager for a cluster given by `--ring FILE`. */
+/**
+ * A file-backed `SecretStore`. The `keys` commands use it instead of Secrets Manager for a Cassandra cluster given by
+ * `--ring FILE`.
+ */
 
 import { createHash } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
@@ -17,6 +20,7 @@ export function secretFile(folder: string, name: string): string {
 export function openFileStore(folder: string): SecretStore {
   const fileOf = ({ name }: DeclaredSecret) => secretFile(folder, name);
   const textOf = (secret: DeclaredSecret) => readFile(fileOf(secret), 'utf8');
+  // The hash of the file's content serves as the version id.
   const versionOf = async (secret: DeclaredSecret) => {
     const text = await textOf(secret).catch(() => undefined);
     return text === undefined ? undefined : createHash('sha256').update(text).digest('hex');
@@ -34,6 +38,7 @@ export function openFileStore(folder: string): SecretStore {
       return 'made';
     },
     replace,
+    // Returns `made` if the value was stored, or `there` if another write came first.
     replaceVersion: async (secret, version, value) => {
       if ((await versionOf(secret)) !== version) return 'there';
       await replace(secret, value);

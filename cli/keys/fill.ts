@@ -1,4 +1,8 @@
-/** Generates the initial values of declared secrets and waits for their replication. Never overwrites a value. */
+/**
+ * Generates the initial values of secrets for `picl-idp keys init`, and waits for their replication. Never overwrites a
+ * value.
+ * Secret kinds that start with `ring-` belong to Cassandra.
+ */
 
 import { randomBytes } from 'node:crypto';
 import { createCa, createNodeCertificate } from '../../app/cli/keys/certificates.ts';
@@ -13,6 +17,10 @@ import { type CaSecret, caSecretSchema, trustedPem } from './ca-secret.ts';
 import type { DeclaredSecret } from './declared-secrets.ts';
 import type { ReplicaState, SecretState, SecretStore } from './secret-store.ts';
 
+/**
+ * `made`: a value was created. `kept`: the secret already had a value. `would-make`: a dry run found the secret
+ * empty.
+ */
 type FilledState = 'made' | 'kept' | 'would-make';
 
 export interface FilledSecret {

@@ -1,4 +1,6 @@
-/** Runs `picl-idp keys init` and prints its progress. */
+/**
+ * Runs `picl-idp keys init`, which generates the initial values of an environment's secrets, and prints its progress.
+ */
 
 import { EXIT_FAILURE, EXIT_OK, type Output } from '../../app/cli/options.ts';
 import { primaryRegion } from '../../regions/derived.ts';

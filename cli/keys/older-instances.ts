@@ -5,6 +5,7 @@ import { bounded, failed, using } from '../../app/cli/aws.ts';
 import type { Environment } from '../../regions/schema.ts';
 
 /**
+ * Lists the environment's pending and running instances that were launched before `options.moment` (epoch ms).
  * @param options.role the instances' role tag, for example `webhead`.
  * @returns entries of the form `i-0abc in us-east-1`.
  */

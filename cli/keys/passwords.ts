@@ -99,6 +99,7 @@ export async function renewPasswords(
         ...(await store.read(secret, ringLoginSchema)),
         password: randomBytes(PASSWORD_BYTES).toString('hex'),
       };
+      // If a concurrent run stored its password first, that password is the one waiting to be applied.
       state = (await store.replaceVersion(secret, version, value)) === 'made' ? 'renewed' : 'waits';
     }
     renewed.push({ secret, state });
@@ -135,6 +136,7 @@ async function acceptsNewestPassword(
   };
   const login = await target.login(role);
   if (await canLogIn(newestOf(login))) return true;
+  // `before` holds the credentials from the secret's previous version.
   if (login.before !== undefined && (await canLogIn({ ...newestOf(login), ...login.before }))) return false;
   throw new ClusterRefused(
     `Cassandra rejects every password in the secret of role ${role}: run ${initCommand(target)}`,

@@ -16,11 +16,14 @@ import { areInSync, waitAndPrint } from './replicas.ts';
 import type { SecretStore } from './secret-store.ts';
 import type { KeysTarget } from './target.ts';
 
-/** Three times the threshold of `doctor` and the alarm, so that running this twice a year is enough. */
+/**
+ * Certificates are renewed when fewer days than this remain. It is three times the threshold of `picl-idp doctor` and
+ * of the expiry alarm, so running the command twice a year is enough.
+ */
 const DAYS_LEFT_MIN = 180;
 /**
- * Certificates issued in the last hour are skipped, so an interrupted run resumes. `notBefore` is backdated by another
- * hour.
+ * A certificate whose `notBefore` is more recent than this is skipped, so that an interrupted run resumes where it
+ * stopped. `notBefore` is backdated by an hour, so this covers certificates issued in the last hour.
  */
 const RECENTLY_ISSUED_MS = 2 * 3_600_000;
 

@@ -23,7 +23,10 @@ export interface ReplicaState {
 export interface SecretStore {
   /** Undefined when the secret does not exist, or is scheduled for deletion. */
   stateOf(secret: DeclaredSecret): Promise<SecretState | undefined>;
-  /** Stores the initial value. If callers race, exactly one gets `made` and the other values are discarded. */
+  /**
+   * Stores the initial value. If callers race, exactly one gets `made` (stored). The others get `there` (a value
+   * already exists), and their values are discarded.
+   */
   putFirst(secret: DeclaredSecret, arn: string, value: unknown): Promise<'made' | 'there'>;
   /** Stores a new value. The old value becomes the previous version. */
   replace(secret: DeclaredSecret, value: unknown): Promise<void>;
@@ -33,8 +36,8 @@ export interface SecretStore {
   read<Schema extends z.ZodType>(secret: DeclaredSecret, schema: Schema): Promise<z.infer<Schema>>;
   /**
    * Reads the previous value.
-   * @param at epoch ms. Reads the value that was current at that time instead, if it has since been replaced. AWS keeps
-   * the last 100 versions.
+   * @param at a time in epoch ms. If the value that was current at this time has since been replaced, that value is
+   * read instead. AWS keeps the last 100 versions.
    * @returns undefined if there is no previous value.
    */
   readPrevious<Schema extends z.ZodType>(
@@ -79,7 +82,10 @@ export async function openSecretStore(): Promise<SecretStore> {
       .catch((cause: unknown) => {
         throw failed(`secret ${name} in ${region} cannot be read`, cause);
       });
-  /** All callers derive the same version id, and AWS accepts only one value per version id. */
+  /**
+   * Stores a value so that only one of several racing callers succeeds. All callers derive the same version id, and AWS
+   * accepts only one value per version id.
+   */
   const putOnce = async (
     { name, region }: DeclaredSecret,
     { id, version, value }: { readonly id: string; readonly version: string; readonly value: unknown },

@@ -46,6 +46,7 @@ export function environmentKeys(environment: Environment): KeysTarget {
 /** @throws ClusterRefused listing every invalid field of the file. */
 function clusterFileKeys(file: string): KeysTarget {
   const { secretsFolder, regions, witness } = readRingFile(file);
+  // The witness is the optional tie-breaking Cassandra node in a third region.
   const nodes = [...regions, ...(witness === undefined ? [] : [witness])].flatMap((one) => one.nodes);
   return {
     named: `--ring ${file}`,

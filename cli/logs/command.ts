@@ -1,6 +1,6 @@
 /**
- * The full `picl-idp logs` command of a checkout, which also initializes and queries an environment's OpenSearch
- * domain.
+ * Defines `picl-idp logs` as it runs from a source checkout. In addition to reading log files, this version initializes
+ * and queries an environment's OpenSearch domain.
  */
 
 import { Argument, Command, Option } from 'commander';

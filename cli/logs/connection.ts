@@ -1,5 +1,6 @@
 /**
- * Connects to OpenSearch, either through an SSM tunnel with the operator's SigV4 credentials, or directly and unsigned.
+ * Connects `picl-idp logs` to OpenSearch. Requests either go through an SSM tunnel and are signed with the operator's
+ * credentials (SigV4), or go directly to a URL unsigned.
  */
 
 import { createHash } from 'node:crypto';
@@ -16,7 +17,7 @@ import type { Environment } from '../../regions/schema.ts';
 import { openSearchSession } from './session.ts';
 
 const REQUEST_TIMEOUT_MS = 60_000;
-/** Far more than an operator can read. */
+/** The response size limit (256 MiB), which is far more than an operator can read. */
 const MAX_RESPONSE_BYTES = 2 ** 28;
 const LIMITS = {
   headersTimeout: REQUEST_TIMEOUT_MS,

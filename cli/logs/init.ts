@@ -15,6 +15,7 @@ export interface InitOptions {
   readonly json: boolean;
 }
 
+/** The outcome for one resource, as it appears in `--json` output. `STATE_LABELS` gives the meaning of each value. */
 type State = 'made' | 'changed' | 'already' | 'missing';
 
 const STATE_LABELS: Readonly<Record<State, string>> = {
@@ -23,7 +24,10 @@ const STATE_LABELS: Readonly<Record<State, string>> = {
   already: 'up to date',
   missing: 'not supported by this OpenSearch',
 };
-/** The error, with status 400, for the API of a missing plugin. Amazon OpenSearch Service has all required plugins. */
+/**
+ * Matches the error (status 400) that OpenSearch returns for the API of a plugin that is not installed. Amazon
+ * OpenSearch Service has all required plugins.
+ */
 const MISSING_PLUGIN = /^no handler found/;
 
 /** An OpenSearch resource that this command manages. */
@@ -81,8 +85,8 @@ function template({ call }: SearchConnection, size: { readonly machines: number 
     path,
     write: async (mark) => {
       await call('PUT', path, { body: { ...definition, _meta: { mark } } });
-      // Add new fields to existing indices too. If a field's type changed, this fails with 400 and they keep their old
-      // mapping.
+      // Add new fields to existing indices too. If a field's type changed, the request fails with 400 and those indices
+      // keep their old mapping.
       await call('PUT', `/${LINES_INDEX}/_mapping`, { body: linesMapping(), allowed: [400, 404] });
     },
   };

@@ -13,7 +13,8 @@ export function retentionPolicy({ daysKept }: { readonly daysKept: number }) {
       {
         name: 'kept',
         actions: [],
-        // Add a day, because a daily index is a day older than its last line.
+        // Add a day, because an index's age counts from its creation, and a daily index receives log lines for a day
+        // after that.
         transitions: [{ state_name: 'deleted', conditions: { min_index_age: `${daysKept + 1}d` } }],
       },
       { name: 'deleted', actions: [{ delete: {} }], transitions: [] },

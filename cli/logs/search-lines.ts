@@ -1,4 +1,4 @@
-/** Finds, counts and follows log lines in OpenSearch. */
+/** Finds, counts and follows log lines in OpenSearch, for `picl-idp logs find` and `picl-idp logs tail`. */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import * as z from 'zod';

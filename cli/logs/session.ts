@@ -1,4 +1,7 @@
-/** Opens an SSM port-forwarding session through a log router, to reach the OpenSearch domain from outside its VPC. */
+/**
+ * Opens an SSM port-forwarding session to reach the OpenSearch domain from outside its VPC. The session goes through a
+ * log router (an instance that forwards logs to OpenSearch).
+ */
 
 import { bounded, failed, using } from '../../app/cli/aws.ts';
 import { internalName } from '../../lib/names.ts';

@@ -2,7 +2,10 @@
 
 import { AGENT_FIELDS, LINE_FIELDS, LINES_INDEX, LOGGER_FIELDS, type LogField } from '../../app/platform/log-fields.ts';
 
-/** Lucene rejects a whole document if a term exceeds 32,766 bytes. */
+/**
+ * Longer keyword values are not indexed. Lucene rejects a whole document if a term exceeds 32,766 bytes, and a
+ * character takes up to 4 bytes.
+ */
 const KEYWORD_CHARACTERS_MAX = 8191;
 
 export type Mapping = { readonly type: string; readonly ignore_above?: number } | ObjectMapping;
@@ -12,9 +15,9 @@ export interface ObjectMapping {
 }
 
 /**
- * The template for daily indices. Unknown fields are stored but not indexed. Neither they nor values of the wrong type
- * cause a line to be rejected.
- * @param machines the domain's node count. With more than one, each index has a replica.
+ * Returns the template for the daily log indices. Unknown fields are stored but not indexed. A log line is not rejected
+ * for an unknown field or for a value of the wrong type.
+ * @param machines the OpenSearch domain's node count. With more than one node, each index has a replica.
  */
 export function linesTemplate({ machines }: { readonly machines: number }) {
   return {
@@ -38,6 +41,7 @@ export function linesMapping(): ObjectMapping {
   return mappingOf(Object.entries({ ...LINE_FIELDS, ...AGENT_FIELDS, ...LOGGER_FIELDS }));
 }
 
+/** Builds nested mappings from dotted field paths such as `err.message`. */
 function mappingOf(fields: readonly (readonly [string, LogField])[]): ObjectMapping {
   const byName = Map.groupBy(fields, ([name]) => name.split('.')[0] ?? name);
   const properties = [...byName].map(([name, group]) => {

@@ -1,4 +1,7 @@
-/** The runbook's log queries, defined as saved searches for OpenSearch Dashboards. */
+/**
+ * The runbook's log queries, defined as saved searches for OpenSearch Dashboards.
+ * In the queries, `level:>=40` selects warnings and errors, and the `machine` field identifies the instance.
+ */
 
 export interface View {
   /** Part of the saved objects' ids. */
@@ -39,7 +42,7 @@ export const VIEWS: readonly View[] = [
   {
     id: 'signatures',
     runbookEntry: 'Keysigner latency is high',
-    // Query the webheads, because keysigners log the calling cluster but not the instance.
+    // Query the logs of the webheads (the callers), because a keysigner's logs do not identify the calling instance.
     query: 'role:webhead AND msg:request AND route:("/v1/certificate/sign" OR "/v1/oauth/token" OR "/v1/token")',
     columns: ['route', 'machine', 'statusCode', 'requestId'],
     countBy: ['machine', 'route'],

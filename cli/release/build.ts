@@ -98,13 +98,17 @@ function labelCommit(folder: string, commit: string): void {
 }
 
 /**
- * Returns HEAD, or `unknown` for a source archive or an installed package, which may be inside an unrelated repository.
+ * Returns the HEAD commit, or `unknown` outside a git repository. An installed npm package also gets `unknown`, because
+ * it may be inside an unrelated repository.
  */
 function commitOf(root: string): string {
   return (isInstalled(root) ? undefined : tryGit(root, 'rev-parse', 'HEAD')) ?? 'unknown';
 }
 
-/** A running service restarts its child processes from its original release, so that release must be kept. */
+/**
+ * Whether a running process uses the release. Such a release must be kept, because a service restarts its child
+ * processes from the release that it started with.
+ */
 function isInUse(name: string, commands: readonly string[]): boolean {
   return commands.some((command) => command.includes(`${name}/`));
 }

@@ -33,10 +33,12 @@ const BANNER =
   "import { createRequire as createRequireOfRelease } from 'node:module'; const require = createRequireOfRelease(import.meta.url);";
 
 /**
- * With `keepNames`, esbuild redefines the name of every closure each time one is created, which took a sixth of a webhead's CPU time. Only
- * classes need it, because errors take their names from them. So its helper is limited to names that sort before the lower-case letters.
+ * The code of esbuild's `keepNames` helper, which is patched in the output.
+ * The helper redefines a closure's name each time the closure is created, which took a sixth of the API service's CPU
+ * time. Only classes need the helper, because errors take their names from their classes.
  */
 const SET_NAME = '__defProp(target,"name",{value,configurable:!0})';
+/** The patched code. It sets only names that sort before "a", which includes the capitalized names of classes. */
 const SET_CLASS_NAME = `value<"a"?${SET_NAME}:target`;
 
 /**

@@ -1,4 +1,7 @@
-/** Builds the release for `npm start` in the first folder that this user can write: a checkout may be read-only. */
+/**
+ * Builds the release for `npm start`. The checkout may be read-only, so the build tries the checkout, the user's cache
+ * directory and the temporary directory, in that order.
+ */
 
 import { lstatSync, mkdirSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -13,19 +16,20 @@ class NoWritableFolder extends Error {
 }
 
 interface StartRelease {
-  /** The release. */
+  /** The directory of the built release. */
   readonly folder: string;
-  /** A folder for further caches. */
+  /** A writable directory for other caches, such as Node's compile cache. */
   readonly cache: string;
 }
 
-/** @throws NoWritableFolder that says why each folder failed */
+/** @throws NoWritableFolder if every directory fails. The message gives the reason for each directory. */
 export function buildForStart(root: string): StartRelease {
   const buildBelow = (cache: string, releases = join(cache, 'releases')) => ({
     folder: buildRelease({ root, releases }).folder,
     cache,
   });
-  // Under sudo, root's files in another user's checkout would block that user's next build.
+  // Do not build in another user's checkout under sudo, because root-owned files would make that user's next build
+  // fail.
   const usesCheckout = !isInstalled(root) && ownerOfFolder(root) === undefined;
   const attempts = [
     ...(usesCheckout ? [() => buildBelow(cacheFolder(root), releasesFolder(root))] : []),
@@ -47,7 +51,10 @@ export function buildForStart(root: string): StartRelease {
   throw new NoWritableFolder(`the release cannot be built; set XDG_CACHE_HOME to a writable folder. Tried:${lines}`);
 }
 
-/** The temporary folder is shared, and code that another user has put there must never run. */
+/**
+ * Creates a directory and verifies that only this user can access it. The system's temporary directory is shared, so
+ * another user could otherwise plant code there.
+ */
 function privateFolder(folder: string): string {
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   const stats = lstatSync(folder);

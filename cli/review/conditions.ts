@@ -1,4 +1,7 @@
-/** Finds changes that may fail depending on timing or account state, which the templates do not show. */
+/**
+ * Builds the "May fail" section of `npm run review`: changes that may fail depending on timing or account state, which
+ * the templates do not show.
+ */
 
 import { INSTANCE_TYPES } from '../../regions/aws-facts.ts';
 import { type AssembledStack, asObject, type Properties } from '../assembly.ts';
@@ -9,7 +12,9 @@ import type { ReviewedEnvironment } from './environments.ts';
 import { formatLocations, formatNames, mergeSimilar, nameOfResource } from './labels.ts';
 
 export interface Condition {
+  /** The change, and the condition under which it fails. */
   readonly what: string;
+  /** The affected environments and regions. */
   readonly where: string;
 }
 

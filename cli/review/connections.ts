@@ -1,4 +1,6 @@
-/** Finds the network connections that a change allows or no longer allows. */
+/**
+ * Builds the "Network access" section of `npm run review`: the connections that a change allows or no longer allows.
+ */
 
 import { endName, type Flow } from '../topology/flows.ts';
 import type { ReviewedEnvironment } from './environments.ts';
@@ -8,6 +10,7 @@ export interface ConnectionChange {
   readonly from: string;
   readonly to: string;
   readonly port: string;
+  /** The description of the security group rule. */
   readonly why: string;
   /** For example `loadtest: us-east-1, us-west-2 to us-east-1`. */
   readonly where: string;

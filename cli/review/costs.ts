@@ -1,4 +1,7 @@
-/** Compares an environment's monthly cost before and after a change. */
+/**
+ * Builds the "Monthly cost" section of `npm run review`, which compares each environment's cost before and after a
+ * change.
+ */
 
 import type { AssembledStack } from '../assembly.ts';
 import type { CostLine } from '../cost/lines.ts';
@@ -34,8 +37,8 @@ export function costChanges(environments: readonly ReviewedEnvironment[]): reado
 function costChange({ name: environment, before, after }: ReviewedEnvironment): CostChange | undefined {
   try {
     const old = price(before);
-    // Keep the request rate constant. It is derived from the webhead count, but more webheads do not bring more
-    // clients.
+    // Use the same request rate on both sides. By default the rate is derived from the number of webheads (API
+    // instances), but adding instances does not add traffic.
     const now = price(after, old?.requestsPerSecond);
     const items = costItems(old, now);
     if (items.length === 0) return undefined;

@@ -1,4 +1,8 @@
-/** Plans the deploy of a change: only the necessary commands, in order, with the checks to make between them. */
+/**
+ * Builds the "How to deploy it" section of `npm run review`: the necessary commands in order, with the checks to make
+ * between them.
+ * To bake is to build AMIs. A step's `afterwards` is a note that is printed after its commands.
+ */
 
 import { type AssembledStack, keyOf, resourcesByKey, resourcesOf } from '../assembly.ts';
 import { type BeforeAfter, environmentOf, filterByEnvironment, pairsOf } from '../guard/before-after.ts';
@@ -23,13 +27,17 @@ import { refusalsIn } from './refused.ts';
 import { accountSteps, bakeSteps } from './setup-steps.ts';
 
 /**
- * Above this many stacks in a region, a wildcard is easier to read. Unchanged stacks add only seconds to the deploy.
+ * The maximum number of stacks that a command lists by name. More stacks are selected with a wildcard, which is easier
+ * to read. Any unchanged stacks that the wildcard matches add only seconds to the deploy.
  */
 const NAMED_STACKS_MAX = 3;
 const SUBSCRIPTION = 'AWS::SNS::Subscription';
 const NOT_IN_THE_APP = 'cdk deploy does not delete stacks that were removed from the app';
 
-/** @returns no steps if the environment's stacks, baked code and OpenSearch setup are all unchanged. */
+/**
+ * Plans the steps for one environment. @returns no steps if its stacks, application code and OpenSearch setup are all
+ * unchanged.
+ */
 export function deploySteps(name: string, context: DeployContext): readonly DeployStep[] {
   const { comparison, sources, isBaked, base } = context;
   const stackSets = filterByEnvironment(comparison, name);
@@ -69,8 +77,8 @@ function environmentSteps(name: string, change: EnvironmentChange, context: Depl
 }
 
 /**
- * Also used after the first bake, because only stacks without instances can be deployed before it. Every command is
- * idempotent.
+ * Plans an environment's first deploy. The same steps apply after its first bake, because no stack with instances could
+ * be deployed without AMIs. Every command is idempotent.
  */
 function firstDeploySteps(
   name: string,
@@ -101,8 +109,9 @@ function updateSteps(name: string, change: EnvironmentChange, context: DeployCon
   const look = postDeployCheck(after);
   const baking = isBaked ? [bakingStep(name, look)] : [];
   const joining = ringJoinSteps(name, change);
-  // `cluster migrate` needs all planned nodes up, and has to run before the services are deployed.
-  // The services of a new region would read from replicas that are still empty.
+  // New Cassandra nodes must join before the services are deployed in two cases:
+  // - Migrations are pending. `cluster migrate` runs before the services are deployed, and needs all planned nodes up.
+  // - A region is new. Its services would otherwise read from replicas that are still empty.
   const joinsFirst = joining.length > 0 && (migrations.length > 0 || hasNewStack(change, 'services'));
   const joinLayers = hasNewStack(change, 'peering') ? ['peering', 'data'] : ['data'];
   const deployNodes = `npx cdk deploy ${joinLayers.map((layer) => `'${name}-*-${layer}'`).join(' ')}`;
@@ -149,7 +158,10 @@ function bakingStep(name: string, look: string): DeployStep {
   };
 }
 
-/** No commands: they would need other credentials, and the stacks have the same names in both accounts. */
+/**
+ * Notes that stacks remain in the environment's previous account. No delete commands are printed, because they would
+ * need different credentials, and the stacks have the same names in both accounts.
+ */
 function abandonedSteps([first]: readonly AssembledStack[]): readonly DeployStep[] {
   if (first === undefined) return [];
   return [{ commands: [], afterwards: `the old stacks stay in account ${first.account} until you delete them there` }];
@@ -168,7 +180,8 @@ function isRecreatedFor({ commands = [], isMatterOfOrder }: Refusal, stack: Asse
 }
 
 /**
- * Deploys wave by wave, because CloudFormation would reject a single deploy of all stacks.
+ * Deploys one wave (a batch of independent stacks) at a time, because CloudFormation would reject a single deploy of
+ * all stacks.
  * @param stacks.waiting stacks that need a deploy even if their templates are unchanged.
  */
 function orderSteps(
@@ -198,7 +211,10 @@ function selector(environment: string, stacks: readonly AssembledStack[]): strin
     : `'${environment}-${regions[0]}-*'`;
 }
 
-/** Deploys one region at a time if instances are replaced in several, so that a bad release affects only one. */
+/**
+ * Deploys one region at a time if the change replaces instances in several regions, so that a bad release affects only
+ * one region.
+ */
 function regionSteps(
   name: string,
   stacks: readonly AssembledStack[],
@@ -220,7 +236,7 @@ function regionSteps(
   ];
 }
 
-/** Only email subscriptions need a confirmation. */
+/** Reminds the operator to confirm new SNS email subscriptions. Other subscriptions need no confirmation. */
 function subscriptionSteps({ before, after }: BeforeAfter): readonly DeployStep[] {
   const known = resourcesByKey(before, SUBSCRIPTION);
   const mailboxes = resourcesOf(after, SUBSCRIPTION).flatMap((entry) => {

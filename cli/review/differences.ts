@@ -1,4 +1,7 @@
-/** Diffs two versions of a template value and returns each difference with its path. */
+/**
+ * Diffs two versions of a CloudFormation template value for `npm run review`, and returns each difference with its
+ * path.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
 import { asObject, type Properties, type TemplateValue } from '../assembly.ts';
@@ -10,7 +13,7 @@ export interface Difference {
   readonly values: string;
 }
 
-/** A longer value is better read in `cdk diff`. */
+/** The maximum length of a value that is shown. Longer values are easier to read in `cdk diff`. */
 const VALUE_LENGTH_MAX = 60;
 
 /** Returns at least one difference unless the values are equal. */
@@ -43,7 +46,10 @@ function nestedDifferences(
   return before.flatMap((item, index) => differences(item, after[index], `${path}[${index}]`));
 }
 
-/** Tags are compared by key, so that a difference names the tag. */
+/**
+ * Returns the fields to compare, or undefined if the value has no fields. A tag list is converted to an object by tag
+ * key, so that a difference names the tag.
+ */
 function fieldsOf(value: TemplateValue | undefined, path: string): Properties | undefined {
   if (isPlainObject(value)) return value;
   if (!path.endsWith('Tags')) return undefined;
@@ -53,13 +59,16 @@ function fieldsOf(value: TemplateValue | undefined, path: string): Properties | 
   return Object.fromEntries(tags.map(({ Key: key, Value: text = '' }) => [key, text]));
 }
 
-/** References and intrinsic functions are compared as single values. */
+/** Whether the value is an object other than a `Ref` or an intrinsic function. Those are compared as single values. */
 function isPlainObject(value: TemplateValue | undefined): value is Properties {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return false;
   return !Object.keys(value).some((name) => name === 'Ref' || name.startsWith('Fn::'));
 }
 
-/** Returns undefined unless the value fits on a short line. */
+/**
+ * Formats a scalar or a list of scalars. Returns undefined for other values, and for text that does not fit on a short
+ * line.
+ */
 function shown(value: TemplateValue | undefined): string | undefined {
   if (value === undefined) return 'none';
   const isPlain = Array.isArray(value) ? value.every((one) => typeof one !== 'object') : typeof value !== 'object';

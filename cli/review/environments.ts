@@ -1,4 +1,7 @@
-/** Loads the stacks and topology model, before and after, of each environment that a change affects. */
+/**
+ * Loads each environment that a change affects, for `npm run review`. The result has the stacks and the topology model
+ * (instances, networks and IAM roles) from before and after the change.
+ */
 
 import { type BeforeAfter, environmentOf, filterByEnvironment } from '../guard/before-after.ts';
 import { readTopology, type Topology } from '../topology/model.ts';
@@ -6,7 +9,7 @@ import { type ReleasesBeforeAfter, withDefaults } from './releases.ts';
 
 export interface ReviewedEnvironment extends BeforeAfter {
   readonly name: string;
-  /** False for the `releases` pseudo-environment, which bakes the shared images. */
+  /** False for `releases`, which is not a real environment but the group of stacks that build the shared AMIs. */
   readonly isEnvironment: boolean;
   readonly topologies: { readonly before: Topology; readonly after: Topology } | undefined;
   /** Why the topologies could not be read. An old commit's templates may have an unsupported structure. */

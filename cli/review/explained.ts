@@ -1,4 +1,7 @@
-/** Strips the properties that the instance and permission sections already report, so that the rest can be listed. */
+/**
+ * Removes the resource properties that `npm run review` already reports in its sections on instances, settings and IAM
+ * permissions. The "Also changed" section lists changes to the remaining properties.
+ */
 
 import { asArray, asObject, keyOf, type Properties, type TemplateValue } from '../assembly.ts';
 import type { ResourcePair } from '../guard/before-after.ts';
@@ -7,16 +10,20 @@ import { scriptOf } from '../topology/user-data.ts';
 import type { ReviewedEnvironment } from './environments.ts';
 import { resourcesWithPermissionChanges } from './permissions.ts';
 
-/** The fields of a policy statement that the section on permissions reads. */
+/** The policy statement fields that the "IAM permissions" section reports. */
 const STATEMENT_FIELDS = ['Effect', 'Principal', 'Action', 'Resource', 'Condition'];
 const POLICY_PROPERTIES = ['PolicyDocument', 'KeyPolicy', 'AccessPolicies', 'AccessPolicy', 'ResourcePolicy'];
 const SETTING_LINE = /^[A-Z][A-Z0-9_]*=/;
 
-/** @returns a function that gives the old and the new properties of a resource, without what another section reports. */
+/**
+ * @returns a function that maps a resource to `[old properties, new properties]`, both without the properties that are
+ * already reported.
+ */
 export function unexplainedProperties(
   environments: readonly ReviewedEnvironment[],
 ): (pair: ResourcePair) => readonly Properties[] {
   const topologies = environments.flatMap((environment) => environment.topologies ?? []);
+  // Index the Auto Scaling groups. Only groups that exist both before and after the change are compared.
   const old = new Map(topologies.flatMap(({ before }) => before.machines).map((machine) => [machine.key, machine]));
   const compared = topologies.flatMap(({ after }) => after.machines).filter(({ key }) => old.has(key));
   const groups = new Map(compared.map((machine) => [machine.key, machine]));
@@ -27,6 +34,7 @@ export function unexplainedProperties(
     const both = [pair.old, pair.now];
     if (launchTemplates.has(key)) return both.map(withoutLaunchSettings);
     if (groups.has(key)) {
+      // The "Instances" section reports a subnet change only if it changes the group's Availability Zones.
       const subnets = zonesOf(old.get(key)) === zonesOf(groups.get(key)) ? [] : ['VPCZoneIdentifier'];
       return both.map((properties) => omit(properties, ['MinSize', 'MaxSize', ...subnets]));
     }
@@ -38,7 +46,10 @@ function zonesOf(machines: Instances | undefined): string {
   return [...new Set(machines?.subnets.map(({ zone }) => zone))].sort().join();
 }
 
-/** Keeps the user data lines that are not settings. */
+/**
+ * Removes the AMI, the instance type and the `NAME=value` settings in the user data from a launch template's
+ * properties.
+ */
 function withoutLaunchSettings(properties: Properties): Properties {
   const data = asObject(properties['LaunchTemplateData']);
   const lines = scriptOf(data['UserData'])?.split('\n') ?? [];
@@ -56,7 +67,10 @@ function withoutPermissions(properties: Properties): Properties {
   };
 }
 
-/** Covers fields such as `NotAction`. `Sid` is ignored because it grants nothing. */
+/**
+ * Returns the fields of each policy statement that the "IAM permissions" section does not report, such as `NotAction`.
+ * `Sid` is left out because it grants nothing.
+ */
 function unreadFields(document: TemplateValue | undefined): readonly Properties[] {
   return asArray(asObject(document)['Statement'])
     .map((statement) => omit(asObject(statement), [...STATEMENT_FIELDS, 'Sid']))

@@ -1,4 +1,7 @@
-/** Determines whether instances have a baked image, before and after a change. */
+/**
+ * Determines for `npm run review` whether the stacks' AMIs have been baked (built). Until then, launch templates have a
+ * placeholder AMI id.
+ */
 
 import { isPlaceholderImage } from '../../regions/baked-images.ts';
 import { type AssembledStack, asObject, resourcesOf, type StackResource } from '../assembly.ts';
@@ -17,7 +20,7 @@ export function needsBake(stacks: readonly AssembledStack[]): boolean {
   return imagesIn(stacks).some(isPlaceholderImage);
 }
 
-/** Whether no instance of these stacks can have started. */
+/** Whether every AMI id is a placeholder, which means that these stacks have never launched an instance. */
 export function isNeverBaked(stacks: readonly AssembledStack[]): boolean {
   return needsBake(stacks) && imagesIn(stacks).every(isPlaceholderImage);
 }

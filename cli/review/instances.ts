@@ -1,4 +1,7 @@
-/** Finds the instances that a change affects, and whether the deploy or an operator replaces them. */
+/**
+ * Builds the "Instances" section of `npm run review`: the instances that a change affects, and whether the deploy or an
+ * operator replaces them.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
 import { isPlaceholderImage } from '../../regions/baked-images.ts';
@@ -11,13 +14,18 @@ import { formatLocations, formatNames, nameOfResource } from './labels.ts';
 import { diffSettings } from './settings.ts';
 
 /**
- * How the change reaches the instances. These values appear in `--json` output; `RENEWALS` in markdown.ts explains
- * each.
+ * How the change reaches the instances. These values appear in `--json` output, so they must not change.
+ * - `rolled`: the deploy replaces the instances a few at a time.
+ * - `one ends first`: the deploy terminates each instance before it launches the replacement.
+ * - `by an operator`: an operator replaces the instances.
+ * - `raised by an operator`: an operator starts the new instances.
+ * - `next start`: only future instances get the change.
+ * - `none needed`: no instance has to be replaced.
  */
 type Renewal = 'rolled' | 'one ends first' | 'by an operator' | 'raised by an operator' | 'next start' | 'none needed';
 
 export interface InstanceChange {
-  /** For example `webhead`, or `ring-1 … ring-6`. */
+  /** The names of the instances, for example `webhead` or `ring-1 … ring-6` (Cassandra nodes). */
   readonly machines: string;
   readonly where: string;
   readonly environments: readonly string[];

@@ -1,9 +1,12 @@
-/** Formats and merges the review's labels for resources, instances and locations. */
+/** Formats and merges the labels that `npm run review` prints for resources, instances and locations. */
 
 import { type AssembledStack, asObject, type Resource, tagOf } from '../assembly.ts';
 import { environmentOf } from '../guard/before-after.ts';
 
-/** The layer that exists only in serving regions, not in the witness region. */
+/**
+ * The stack layer that identifies a region that serves clients. The witness region, which has only a tie-breaking
+ * Cassandra node, has no such stack.
+ */
 const SERVING_LAYER = 'services';
 /** The hash suffix of a logical id. */
 const ID_HASH = /[0-9A-F]{8}$/;
@@ -61,8 +64,9 @@ interface StackText {
 }
 
 /**
- * Merges equal texts, also those that differ only by the region's name, which then reads `REGION`.
- * @returns each text once, with all items that have it.
+ * Groups items that have the same text. Texts that differ only in the region name are grouped too, with that name
+ * replaced by `REGION`.
+ * @returns each distinct text with its items.
  */
 export function mergeSimilar<Item extends StackText>(
   all: readonly Item[],
@@ -112,7 +116,7 @@ function ownName({ Type: type, Properties: properties = {} }: Resource): string 
     .find((value) => typeof value === 'string');
 }
 
-/** `AWS::EC2::Volume` as `EC2 Volume`. */
+/** Formats a resource type for display: `AWS::EC2::Volume` becomes `EC2 Volume`. */
 export function typeText(type: string): string {
   return type.split('::').slice(1).join(' ');
 }

@@ -1,4 +1,7 @@
-/** Summarizes the resources that the guard found deleted or replaced, merging similar findings. */
+/**
+ * Builds the "Lost or replaced" section of `npm run review` from the resources that a change deletes or replaces.
+ * Similar findings are merged.
+ */
 
 import { type AssembledStack, accountAndRegionOf, isRetained, resourcesByKey, resourcesOf } from '../assembly.ts';
 import { environmentOf } from '../guard/before-after.ts';
@@ -12,10 +15,11 @@ export interface LossLine {
   readonly where: string;
   /** For example `is deleted`. */
   readonly fate: string;
+  /** The changed properties or policies that cause the loss. */
   readonly because: readonly string[];
   /** Describes the data that is lost. Undefined for stateless or retained resources. */
   readonly lost: string | undefined;
-  /** Whether it stays in the account, outside of any stack. */
+  /** Set if the resource stays in the account, outside any stack. */
   readonly isRetained?: true;
 }
 
@@ -53,6 +57,7 @@ export function lossLines(comparison: Comparison): readonly LossLine[] {
   ];
 }
 
+/** Reports the stacks that stay in the old account when an environment moves to another account. */
 function abandonedStacks(abandoned: readonly AssembledStack[]): readonly LossLine[] {
   return [...Map.groupBy(abandoned, environmentOf)].map(([where, group]) => {
     const types = resourcesOf(group).map(({ resource }) => resource.Type);

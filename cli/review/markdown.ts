@@ -1,4 +1,4 @@
-/** Renders a review as Markdown, for the terminal or a pull request comment. */
+/** Renders the result of `npm run review` as Markdown, for the terminal or a pull request comment. */
 
 import { ACCEPTED_FILE } from '../guard/accepted.ts';
 import { RETAINED_TEXT } from '../guard/changes.ts';

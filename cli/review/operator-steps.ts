@@ -1,4 +1,8 @@
-/** The `picl-idp` commands that a change needs besides its deploy. */
+/**
+ * Plans the `picl-idp` commands that a change needs in addition to `cdk deploy`, for `npm run review`.
+ * Each function takes one environment's name and its stacks before and after the change. The `picl-idp ring` commands
+ * manage Cassandra nodes.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
 import { type AssembledStack, keyOf, resourcesByKey, resourcesOf } from '../assembly.ts';
@@ -20,7 +24,7 @@ export interface DeployContext {
   readonly comparison: Comparison;
   readonly machines: readonly InstanceChange[];
   readonly sources: SourceChanges;
-  /** Whether the deploy bakes new images because the application code changed. Templates do not show this. */
+  /** Whether the deploy bakes (builds) new AMIs because the application code changed. Templates do not show this. */
   readonly isBaked: boolean;
   /** The Cassandra migrations that the new services need. */
   readonly migrations: readonly string[];
@@ -28,7 +32,7 @@ export interface DeployContext {
   readonly base: string;
 }
 
-/** @param times the stacks of one environment, as in the functions below. */
+/** Plans the deploy of new secrets and the generation of their values. */
 export function secretSteps(name: string, { before, after }: BeforeAfter): readonly DeployStep[] {
   const known = resourcesByKey(before, SECRET);
   const declaring = after.filter(({ layer }) => layer === 'secrets');
@@ -43,7 +47,7 @@ export function migrationSteps(name: string, migrations: readonly string[]): rea
   return [{ commands, afterwards: `the new services refuse a schema without ${migrations.join(' and ')}` }];
 }
 
-/** Runs before the deploy, which would terminate the node's instance. */
+/** Plans the removal of Cassandra nodes. It must happen before the deploy, which terminates their instances. */
 export function ringRemoveSteps(name: string, stackSets: BeforeAfter, base: string): readonly DeployStep[] {
   const { removed } = diffCassandraNodes(stackSets);
   const [only] = removed;
@@ -56,12 +60,15 @@ export function ringRemoveSteps(name: string, stackSets: BeforeAfter, base: stri
   return [{ commands, afterwards: `${only.name} has left the cluster; only the base commit still plans it` }];
 }
 
-/** Commands that need the sources of an older commit. */
+/** Wraps commands in `git switch`, so that they run with the sources of an older commit. */
 export function atCommit(commit: string, commands: readonly string[]): readonly string[] {
   return [`git switch --detach ${commit.slice(0, 12)}`, ...commands, 'git switch -'];
 }
 
-/** Uses `cluster init` only for a new cluster, because it rejects empty nodes once a cluster has accounts. */
+/**
+ * Plans how new Cassandra nodes and replicas join. A new cluster uses `cluster init`. An existing cluster uses
+ * `ring add`, because `cluster init` rejects empty nodes once the cluster has accounts.
+ */
 export function ringJoinSteps(name: string, stackSets: BeforeAfter): readonly DeployStep[] {
   const { added, kept } = diffCassandraNodes(stackSets);
   const firstBaked = kept.filter(({ old, now }) => isFirstBake(imageOf(old.launch), imageOf(now.launch)));
@@ -74,7 +81,10 @@ export function ringJoinSteps(name: string, stackSets: BeforeAfter): readonly De
   return [{ commands: [`npx picl-idp ring add ${name}`], afterwards }];
 }
 
-/** A deploy never restarts a Cassandra node. Runs after `ring add`, since a roll needs all planned nodes healthy. */
+/**
+ * Plans the rolling replacement of changed Cassandra nodes, since a deploy never restarts them. This step comes after
+ * `ring add`, because it needs all planned nodes to be healthy.
+ */
 export function ringRestartSteps(name: string, stackSets: BeforeAfter, parts: DeployContext): readonly DeployStep[] {
   const { isBaked, sources } = parts;
   const waiting = diffCassandraNodes(stackSets)
@@ -107,7 +117,10 @@ export function hasLogSearchChange(after: readonly AssembledStack[], sources: De
   return sources.isLogSchemaChanged || (before !== undefined && !isDeepStrictEqual(before[name], now[name]));
 }
 
-/** `logs init` is idempotent, so it is also named when the base commit does not record its settings. */
+/**
+ * Plans `logs init` if the OpenSearch domain is new or its setup changed. The command is idempotent, so it is also
+ * planned if the base commit's settings are unknown.
+ */
 export function logsSteps(
   name: string,
   stackSets: BeforeAfter,

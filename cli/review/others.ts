@@ -1,4 +1,7 @@
-/** Reports the changes to stacks, template sections and resources that no other review section covers. */
+/**
+ * Builds the "Also changed" section of `npm run review`: the changes to stacks, template sections and resources that no
+ * other section reports.
+ */
 
 import {
   type AssembledStack,
@@ -47,6 +50,7 @@ export function otherChanges(
     found.filter(({ path }) => path.startsWith('Tags.')),
     ({ path, values }) => `${path} ${values}`,
   );
+  // A tag change that affects many resource types is reported in a single line.
   const widespread = [...byTag].filter(([, group]) => new Set(group.map(({ type }) => type)).size > MERGE_THRESHOLD);
   const merged = new Set(widespread.flatMap(([, group]) => group));
   return [

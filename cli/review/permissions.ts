@@ -1,4 +1,7 @@
-/** Finds the IAM permissions that a change adds or removes, regardless of how they are grouped into statements. */
+/**
+ * Builds the "IAM permissions" section of `npm run review`: the permissions that a change adds or removes, regardless
+ * of how they are grouped into statements.
+ */
 
 import { type AssembledStack, keyOf, type StackResource } from '../assembly.ts';
 import type { Topology } from '../topology/model.ts';
@@ -13,8 +16,8 @@ export interface PermissionChange {
   /** A role, or a resource with a resource-based policy. */
   readonly who: string;
   /**
-   * `may` or `must not`, preceded by the principals for a resource-based policy. `is gone` means that the holder was
-   * removed.
+   * The effect as the report prints it: `may` (Allow) or `must not` (Deny), preceded by the principals for a
+   * resource-based policy. `is gone` means that the role or resource was removed.
    */
   readonly rule: string;
   readonly actions: readonly string[];
@@ -35,7 +38,7 @@ interface Permission {
 interface Grant {
   readonly right: Permission;
   readonly stack: AssembledStack;
-  /** The role or resource whose properties grant it. */
+  /** The key of the role or resource whose policy contains the permission. */
   readonly source: string;
 }
 
@@ -49,7 +52,8 @@ export function permissionChanges(
 ): readonly PermissionChange[] {
   const { before, after } = grantsBeforeAndAfter(environments);
   const changes = [...diffGrants(before, after, 'removed', all), ...diffGrants(after, before, 'added', all)];
-  // One boundary usually applies to all roles, and comes first since it limits every other line.
+  // A permissions boundary or managed policy often applies to many roles, so those roles are merged into one line.
+  // These lines come first, because a boundary limits every other permission.
   const isAttached = ({ rule }: PermissionChange) => ATTACHED.some((start) => rule.startsWith(start));
   const attached = grouped(changes.filter(isAttached), ({ who: _, ...rest }) => rest).map(([rest, group]) => ({
     ...rest,

@@ -1,4 +1,8 @@
-/** Plans the steps that bring recorded images up to date: a bake, and new image pins for Cassandra nodes. */
+/**
+ * Plans the steps in `npm run review` that update recorded images, which are the prebuilt AMIs listed in
+ * `regions/recorded-images.json`.
+ * The steps are a bake (an AMI build), and pinning the Cassandra nodes to the new AMI.
+ */
 
 import { BAKE_COMMAND, bakedRingImages, imageOfNode } from '../../regions/baked-images.ts';
 import { accountsSharingImages } from '../../regions/derived.ts';
@@ -8,20 +12,23 @@ import { formatNames } from './labels.ts';
 
 export interface DeployStep {
   readonly commands: readonly string[];
-  /** A note or manual check that precedes the next step. */
+  /** A note or manual check that is printed after the commands. */
   readonly afterwards?: string;
-  /** Set on account setup steps, which environments in the same account share. */
+  /**
+   * The AWS account id. It is set only on account setup steps, which are listed once for all environments in that
+   * account.
+   */
   readonly account?: string;
 }
 
 export interface RecordedState {
-  /** Whether the newest recorded images were baked from these sources. */
+  /** Whether the newest recorded images were baked from the working tree's sources. */
   readonly isCurrent: boolean;
-  /** Cassandra nodes that launch an older image than the newest of their region. */
+  /** The Cassandra nodes that do not use their region's newest AMI. `newest` is the id of that AMI. */
   readonly nodesBehind: readonly { readonly name: string; readonly newest: string }[];
 }
 
-/** @returns the state of each environment on recorded images, by name. */
+/** @returns the state of each environment that uses recorded images, by environment name. */
 export function readRecordedStates(
   { environments, recordedImages }: Environments,
   folder: string,

@@ -1,4 +1,4 @@
-/** Summarizes rejected and breaking changes, merging similar findings. */
+/** Builds the "Rejected by AWS" and "Breaking changes" sections of `npm run review`. Similar findings are merged. */
 
 import { resourcesByKey } from '../assembly.ts';
 import { environmentOf, filterByEnvironment } from '../guard/before-after.ts';
@@ -10,7 +10,7 @@ export interface RefusedLine extends Omit<Refusal, 'resource'> {
   /** For example `EC2 Volume ring-1 … ring-6`. */
   readonly subject: string;
   readonly where: string;
-  /** The resource keys, as the guard prints them. */
+  /** The `STACK/LOGICAL-ID` keys of the resources, as `npm run guard` prints them. */
   readonly resources: readonly string[];
 }
 

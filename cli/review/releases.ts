@@ -1,4 +1,7 @@
-/** Looks up what templates do not show about the release in each AMI: its setting defaults and Cassandra migrations. */
+/**
+ * Looks up the default settings and Cassandra migrations of the application release in each AMI. `npm run review` needs
+ * them, and templates do not show them.
+ */
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +18,7 @@ import { SETTINGS_SNAPSHOT } from '../images/recorded-file.ts';
 import type { Topology } from '../topology/model.ts';
 import { imagesIn } from './images.ts';
 
-/** A field is missing if the commit did not record it. */
+/** The known facts about a release. A field is missing if the commit did not record it. */
 export interface KnownRelease {
   readonly settings?: RecordedRelease['settings'];
   readonly migrations?: readonly string[];
@@ -74,6 +77,7 @@ function releasesByImage(sources: KnownRelease, read: (path: string) => unknown,
   const found = new Map<string, KnownRelease>();
   return (imageId) => {
     const id = ids.get(imageId);
+    // An image that is not recorded will be built from the commit's own sources.
     if (id === undefined) return sources;
     const path = `${RELEASES_FOLDER}/${id}.json`;
     const known = found.get(id) ?? recordedRelease(read(path), readNow(folder, path), folder);
@@ -83,7 +87,9 @@ function releasesByImage(sources: KnownRelease, read: (path: string) => unknown,
 }
 
 /**
- * @param today the working tree's record of the same release. An older commit's record may be missing or incomplete.
+ * Builds the facts about a release from its record file.
+ * @param today the working tree's record of the same release. It is needed because an older commit's record may be
+ * missing or incomplete.
  */
 function recordedRelease(record: unknown, today: unknown, folder: string): KnownRelease {
   const [own, { commit, migrations }] = [record, today ?? record ?? {}] as [RecordedRelease, Partial<RecordedRelease>];
@@ -121,8 +127,9 @@ interface Released {
 }
 
 /**
- * Adds each release's defaults to the instance settings. To avoid false differences, a default is added only if the
- * other side also knows its defaults or sets the value explicitly.
+ * Adds the release's default values to each instance group's settings.
+ * @param other the opposite side of the comparison. To avoid false differences, a default is added only if the defaults
+ * of that side are known too, or if that side sets the value explicitly.
  */
 export function withDefaults({ topology, releases }: Released, other: Released): Topology {
   const others = new Map(other.topology.machines.map((group) => [group.key, group]));

@@ -1,4 +1,4 @@
-/** Assembles the review of an infrastructure change from its sections. */
+/** Assembles the sections of the `npm run review` report. The `Review` type is also the command's `--json` output. */
 
 import { isDeepStrictEqual } from 'node:util';
 import { keyOf } from '../assembly.ts';
@@ -27,11 +27,14 @@ import type { ProgramChanges, SourceChanges } from './sources.ts';
 
 /** How changed application code reaches each environment. */
 export interface ProgramChange extends ProgramChanges {
-  /** Environments whose deploy bakes new images. */
+  /** Environments whose deploy bakes (builds) new AMIs. */
   readonly baked: readonly string[];
   /** Environments without images. Their first bake includes the changes. */
   readonly unbaked: readonly string[];
-  /** Environments that run recorded images. `needsBake` is false once those images include the changes. */
+  /**
+   * Environments that run prebuilt AMIs from `regions/recorded-images.json`. `needsBake` is false once those AMIs
+   * include the changes.
+   */
   readonly recorded: readonly ({ readonly environment: string; readonly needsBake: boolean } & Partial<ReleaseLag>)[];
 }
 
@@ -51,9 +54,11 @@ export interface Review {
   /** Environments that the change declares never deployed, and that are therefore described as new. */
   readonly neverDeployed: readonly string[];
   readonly refused: readonly RefusedLine[];
+  /** Changes that may fail, depending on timing or account state. */
   readonly conditions: readonly Condition[];
   readonly losses: readonly LossLine[];
   readonly machines: readonly InstanceChange[];
+  /** Undefined if neither the application code nor the image build steps changed. */
   readonly programs: ProgramChange | undefined;
   readonly settings: readonly SettingChange[];
   readonly connections: readonly ConnectionChange[];
@@ -67,13 +72,13 @@ export interface Review {
 
 /** @param comparison the comparison against the commit `base`. */
 export function reviewChange(base: string, comparison: Comparison, sources: SourceChanges): Review {
-  // All other sections describe the change without its rejected parts.
+  // Except for `refused`, every section describes the change without its rejected parts.
   const rest = withoutRefused(comparison);
   const deployable = rest ?? comparison;
   const all = [...deployable.before, ...deployable.after];
   const programs = programChange(comparison, sources);
   const changed = comparison.changes.stacks.map(({ stack }) => stack);
-  // Changed code may have new defaults, even if no template changes.
+  // If the code changed, review every stack: default settings may differ even though no template does.
   const seen = programs === undefined ? changed : all.map(({ name }) => name);
   const environments = reviewedEnvironments(deployable, seen, sources.releases);
   const baked = programs?.baked ?? [];

@@ -1,4 +1,7 @@
-/** Lists changed instance settings by name. A template diff shows them only as changed user data. */
+/**
+ * Builds the "Instance settings" section of `npm run review`, which lists changed settings by name. A template diff
+ * shows them only as changed user data.
+ */
 
 import type { AssembledStack } from '../assembly.ts';
 import type { Instances } from '../topology/instances.ts';
@@ -6,7 +9,10 @@ import type { ReviewedEnvironment } from './environments.ts';
 import { formatLocations, formatNames, mergeSimilar, nameOfResource } from './labels.ts';
 
 interface Setting {
-  /** The name of the settings file: a role, or `attach`. */
+  /**
+   * The name of the settings file: an instance role such as `webhead`, or `attach` for the resources that an instance
+   * attaches at boot.
+   */
   readonly of: string;
   readonly setting: string;
   /** Undefined for an added setting. */
@@ -19,7 +25,7 @@ export interface SettingChange extends Setting {
   /** The affected instances, if only some instances of the role change. */
   readonly machines?: string;
   readonly where: string;
-  /** What the change breaks. */
+  /** Set if the change breaks something, and describes the damage. */
   readonly warning?: string;
 }
 

@@ -1,4 +1,7 @@
-/** Plans the account setup before a deploy: the deploy policy, a bootstrap in each region, and baked images. */
+/**
+ * Plans the account setup that `npm run review` lists before a deploy: the IAM deploy policy, a CDK bootstrap in each
+ * new region, and a bake (AMI build).
+ */
 
 import { BAKE_COMMAND } from '../../regions/baked-images.ts';
 import type { AssembledStack } from '../assembly.ts';
@@ -10,7 +13,7 @@ import type { DeployStep } from './recorded-images.ts';
 const POLICY = 'picl-idp-deploy';
 const POLICY_DOCUMENT = '--policy-document file://docs/deploy-policy.json';
 
-/** @param stacks of one environment, after the change. */
+/** Plans the deploy policy and bootstrap commands. @param stacks one environment's stacks after the change. */
 export function accountSteps(stacks: readonly AssembledStack[], parts: DeployContext): readonly DeployStep[] {
   const [first] = stacks;
   if (first === undefined) return [];
@@ -20,7 +23,7 @@ export function accountSteps(stacks: readonly AssembledStack[], parts: DeployCon
   const regions = [...new Set(stacks.map(({ region }) => region))].filter((region) => !used.has(region));
   const update = `aws iam create-policy-version --policy-arn ${arn} --set-as-default ${POLICY_DOCUMENT}`;
   const commands = [
-    // The policy names the regions that it allows.
+    // The policy lists the regions that it allows, so `npm run docs` must regenerate it for a new region.
     ...(regions.length > 0 ? ['npm run docs'] : []),
     ...(used.size === 0 ? [`aws iam create-policy --policy-name ${POLICY} ${POLICY_DOCUMENT}`] : []),
     ...(used.size > 0 && (regions.length > 0 || parts.sources.isDeployPolicyChanged) ? [update] : []),
@@ -29,9 +32,10 @@ export function accountSteps(stacks: readonly AssembledStack[], parts: DeployCon
   return commands.map((command) => ({ commands: [command], account }));
 }
 
-/** @param stacks of one environment, after the change. */
+/** Plans a bake if the environment lacks AMIs. @param stacks one environment's stacks after the change. */
 export function bakeSteps(stacks: readonly AssembledStack[], { comparison }: DeployContext): readonly DeployStep[] {
   if (!needsBake(stacks)) return [];
+  // The stacks that bake AMIs belong to no environment.
   const bakers = new Set(
     comparison.after.flatMap(({ environment, account }) => (environment === undefined ? account : [])),
   );
@@ -45,7 +49,10 @@ export function bakeSteps(stacks: readonly AssembledStack[], { comparison }: Dep
   ];
 }
 
-/** Environments may share an account, which is set up once: by the first plan that needs it. */
+/**
+ * Removes duplicate account setup steps. If environments share an account, only the first plan that needs a step keeps
+ * it.
+ */
 export function withoutRepeatedSetup<Plan extends { readonly steps: readonly DeployStep[] }>(
   plans: readonly Plan[],
 ): readonly Plan[] {

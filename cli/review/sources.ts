@@ -1,4 +1,4 @@
-/** Finds changes to the application code, which templates show only as a hash. */
+/** Finds changes to the application code for `npm run review`. Templates show such changes only as a different hash. */
 
 import { isDeepStrictEqual } from 'node:util';
 import { type Environments, loadEnvironments } from '../../regions/environments.ts';
@@ -18,11 +18,11 @@ export interface SourceChanges {
   readonly isDeployPolicyChanged: boolean;
   /** Whether the index template, retention policy or dashboard that `logs init` writes has changed. */
   readonly isLogSchemaChanged: boolean;
-  /** `before` is undefined for a commit that does not record them. */
+  /** The settings that `picl-idp logs init` applies. `before` is undefined if the base commit does not record them. */
   readonly operatorSettings: { readonly before: OperatorSettings | undefined; readonly after: OperatorSettings };
   /**
-   * How far the working tree is ahead of the recorded images, by environment. Omits environments that bake during
-   * deploys.
+   * How far the working tree is ahead of the recorded (prebuilt) AMIs, by environment. Omits environments that build
+   * their AMIs during the deploy.
    */
   readonly lags: ReadonlyMap<string, ReleaseLag>;
   /** The state of each environment that uses recorded images. */

@@ -1,4 +1,4 @@
-/** Describes a changed setting value. For a list, shows only the added and removed items. */
+/** Describes a changed setting value for `npm run review`. For a list, only the added and removed items are shown. */
 
 /** Longer values are truncated. */
 const VALUE_LENGTH_MAX = 160;

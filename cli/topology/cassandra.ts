@@ -1,4 +1,7 @@
-/** Reads the Cassandra cluster's layout from its nodes' user data. */
+/**
+ * Reads the Cassandra cluster's layout from the EC2 user data in the CloudFormation templates. In setting and role
+ * names, `ring` means Cassandra.
+ */
 
 import { asArray, keyOf, resourcesOf, type StackResource, tagOf } from '../assembly.ts';
 import type { Instances } from './instances.ts';
@@ -16,8 +19,12 @@ export interface RingNode {
   /** The seed nodes' IP addresses. */
   readonly seeds: readonly string[];
   readonly replicationFactor: number;
-  /** Whether the node is a witness, which stores only claims. */
+  /**
+   * Whether the node is the witness: a tie-breaking node in a third region that stores only claims (globally unique
+   * rows).
+   */
   readonly holdsClaimsOnly: boolean;
+  /** The node's Auto Scaling group. */
   readonly machines: Instances;
   /** The Availability Zones of the node's network interface and volume. */
   readonly interfaceZone: string;

@@ -6,6 +6,7 @@ import type { Networks, Subnet } from './network.ts';
 import { readUserData, scriptOf, type UserData } from './user-data.ts';
 import type { Target, ValueResolver } from './values.ts';
 
+/** An Auto Scaling group whose template references are resolved. */
 export interface Instances extends InstanceGroup {
   readonly userData: UserData;
   readonly key: string;

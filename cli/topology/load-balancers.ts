@@ -16,6 +16,7 @@ import type { Target, ValueResolver } from './values.ts';
 interface TargetGroup extends StackResource {
   readonly key: string;
   readonly port: number;
+  /** The Auto Scaling groups that register their instances with this target group. */
   readonly machines: readonly Instances[];
   /** Static IP targets, for target groups without an Auto Scaling group. */
   readonly addresses: readonly string[];
@@ -34,6 +35,7 @@ interface LoadBalancer extends StackResource {
   readonly isPublic: boolean;
   readonly kind: 'application' | 'network';
   readonly subnets: readonly Subnet[];
+  /** The load balancer's security groups. */
   readonly groups: readonly Target[];
   readonly listeners: readonly Listener[];
 }

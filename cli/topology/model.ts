@@ -13,6 +13,7 @@ export interface Topology extends LoadBalancers {
   readonly stacks: readonly AssembledStack[];
   readonly values: ValueResolver;
   readonly networks: Networks;
+  /** The Auto Scaling groups. */
   readonly machines: readonly Instances[];
   readonly groups: readonly SecurityGroup[];
   readonly flows: readonly Flow[];

@@ -24,6 +24,7 @@ type RouteKind = 'internet' | 'nat' | 'peering';
 export interface Route extends StackResource {
   readonly destination: string;
   readonly kind: RouteKind;
+  /** The route's target: an internet gateway, a NAT gateway or a peering connection. */
   readonly through: Target;
 }
 

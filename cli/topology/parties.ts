@@ -1,9 +1,9 @@
 /**
- * Groups related resources into one "party" for the generated docs, such as a service's instances and its load
- * balancer.
+ * Groups related resources into a "party", which the generated network docs show as one component. For example, a
+ * service's instances and its load balancer form one party.
  */
 
-/** In display order. */
+/** Maps each party, in display order, to a pattern for its security group descriptions and instance roles. */
 const PATTERNS = {
   internet: /^internet$/,
   webhead: /^webhead\b/,

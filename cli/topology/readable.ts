@@ -1,4 +1,7 @@
-/** Shortens names and ARNs into readable labels that are the same in every environment and region. */
+/**
+ * Shortens names and ARNs into labels that are the same in every environment and region, for `npm run review` and the
+ * generated permissions page.
+ */
 
 import { type AssembledStack, type StackResource, tagOf } from '../assembly.ts';
 import type { Target } from './values.ts';
@@ -55,6 +58,7 @@ export function referenceName({
   return `${kind} ${withPlaceholders(String(name), stack).replace(/ of ENV in REGION$/, '')}`;
 }
 
+/** The label prefix for each resource type. `referenceName` appends the resource's name. */
 const KINDS: Readonly<Record<string, string>> = {
   'AWS::EC2::EIP': 'address of',
   'AWS::EC2::NetworkInterface': 'interface of',

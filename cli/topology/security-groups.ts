@@ -23,6 +23,7 @@ export interface SecurityGroup extends StackResource {
   readonly key: string;
   /** The group's description, for example `keysigner machines`. */
   readonly name: string;
+  /** The resources that the group is attached to. */
   readonly bearers: readonly GroupMember[];
   /** Subnets of its members. */
   readonly subnets: readonly Subnet[];
@@ -39,6 +40,7 @@ export interface Rule extends StackResource {
   readonly protocol: string;
   readonly fromPort: number;
   readonly toPort: number;
+  /** The rule's description. */
   readonly why: string;
 }
 

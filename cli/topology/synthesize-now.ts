@@ -15,7 +15,7 @@ export function synthesizeNow(): readonly AssembledStack[] {
   const folder = mkdtempSync(join(BUILD, 'synth-'));
   try {
     const program = join(folder, 'synthesize.cjs');
-    // A CommonJS bundle loads CDK modules lazily, which halves the time.
+    // Bundle the app as CommonJS, which loads CDK modules lazily and so halves the synthesis time.
     buildSync({
       entryPoints: ['cli/topology/synthesize-command.ts'],
       outfile: program,

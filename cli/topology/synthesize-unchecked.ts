@@ -1,4 +1,4 @@
-/** Writes an assembly quickly, for tools and tests: without validation, and without building the release. */
+/** Writes a CDK cloud assembly quickly for tools and tests, by skipping validation and the release build. */
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,8 +10,8 @@ import type { Environments } from '../../regions/environments.ts';
 const CONTENT_HASH = '0'.repeat(64);
 
 /**
- * @param folder where the assembly goes; it is created.
- * @param contentHash names the release in templates: 64 hexadecimal digits.
+ * @param folder the output directory, which is created if necessary.
+ * @param contentHash the release hash to use in the templates: 64 hexadecimal digits.
  */
 export function synthesizeUnchecked(environments: Environments, folder: string, contentHash = CONTENT_HASH): void {
   const release = join(folder, 'release');

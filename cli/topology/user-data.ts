@@ -1,11 +1,16 @@
-/** Parses EC2 user data into the role that it starts and the settings files that it writes. */
+/**
+ * Parses an EC2 user data script into the service (role) that the script starts and the settings files that it writes.
+ */
 
 import { asArray, asObject, type TemplateValue } from '../assembly.ts';
 
 export interface UserData {
-  /** Undefined if the AMI's release has no program for this role. */
+  /**
+   * The service that the script starts, for example `webhead`. Undefined if the release in the AMI does not include
+   * that service.
+   */
   readonly role: string | undefined;
-  /** The systemd units that it starts. */
+  /** The systemd units that the script starts. */
   readonly units: readonly string[];
   /** Settings by file name in /etc/picl-idp, without `.env`. */
   readonly files: Readonly<Record<string, Readonly<Record<string, string>>>>;
