@@ -1,4 +1,7 @@
-/** The limit on an account's devices. It has no imports, because the account page needs it as well as the stores. */
+/**
+ * The maximum number of devices per account. This file has no imports, because the account page's browser script also
+ * uses it.
+ */
 
 /** Registering a device beyond this limit is rejected. */
 export const DEVICES_MAX = 500;

@@ -13,9 +13,10 @@ const INTERNATIONALIZED = /[\u{80}-\u{10ffff}]|xn--/iu;
 const IPV4 = /^[\d.]+$/;
 
 /**
- * Returns the canonical address that new accounts are claimed under: lowercase, NFC, with the domain in Punycode. Some
- * browsers convert the domain to Punycode on input and others do not, but every platform can do the conversion. The
- * local part uses NFC rather than NFKC, because lookalikes such as `x²` and `x2` are different mailboxes.
+ * Returns the canonical form of an email address, which is the unique key of a new account: lowercase, NFC, with the
+ * domain in Punycode. Some browsers convert the domain to Punycode on input and others do not, but every platform can
+ * do the conversion. The local part uses NFC rather than NFKC, because lookalikes such as `x²` and `x2` are different
+ * mailboxes.
  */
 export function normalizeEmail(email: string): string {
   const lower = email.toLowerCase();

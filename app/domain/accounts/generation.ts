@@ -14,7 +14,7 @@ export function nextGeneration(now: number, current: number): number {
 
 /**
  * Compares a token's generation with the account's. `newer` means that the account row is stale, so the caller must
- * re-read it from all regions before rejecting the token. `older` is final.
+ * re-read the row from all regions before rejecting the token. An `older` token can be rejected immediately.
  */
 export function compareGeneration(
   token: { generation: number },

@@ -1,6 +1,6 @@
 /**
- * Builds the key bundle: kA and the wrapped kB, encrypted and authenticated with keys derived from the client's key
- * fetch token.
+ * Builds the key bundle, which carries the account's two encryption keys (kA and the wrapped kB) to the client. The
+ * bundle is encrypted and authenticated with keys derived from the client's key fetch token.
  */
 
 import { createHmac, hkdfSync } from 'node:crypto';

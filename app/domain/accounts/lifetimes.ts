@@ -22,7 +22,11 @@ export const DEVICE_COMMAND_LIFETIME_MS = 30 * 24 * 60 * MINUTE_MS;
 /** Undelivered email is retried for four days, as mail servers do. @see RFC 5321, 4.5.4.1 */
 export const MAIL_LIFETIME_MS = 4 * 24 * 60 * MINUTE_MS;
 
-/** The `tries` that the API reports for a new password forgot token. Wrong codes never revoke it: the requester may be an attacker, and 128 bits cannot be guessed. */
+/**
+ * The initial value of `tries` that the API reports for a password forgot token. The count is informational: wrong
+ * codes never revoke the token. An attacker who requested the token could otherwise invalidate the user's link, and the
+ * 128-bit code cannot be guessed.
+ */
 export const FORGOT_CODE_TRIES = 3;
 
 /**

@@ -1,6 +1,7 @@
 /**
- * Encryption at rest ("sealing"). A stolen database cannot be decrypted without a token id from a client request or the
- * dbwriter's keyring.
+ * Encryption at rest. To "seal" is to encrypt, and to "open" is to decrypt. Decrypting a stored value requires either a
+ * token id from a client request or the keyring of the dbwriter (the service that writes accounts), so a stolen
+ * database is not enough.
  */
 
 import { createCipheriv, createDecipheriv, hash, timingSafeEqual } from 'node:crypto';

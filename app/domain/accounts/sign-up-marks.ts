@@ -1,15 +1,21 @@
 /**
- * The marker that sign-up appends to the encrypted email code, as `<key id>.<ciphertext>.<mark>`. Older releases ignore it when they decrypt the
- * code, and overwrite it when they replace the account. An unmarked account was therefore created by an older release, and never expires.
+ * Sign-up marks, which record that an unverified account expires and whether it is contested.
+ * Sign-up appends the mark to the encrypted email verification code: `<key id>.<ciphertext>.<mark>`. Older releases
+ * ignore the mark when they decrypt the code, and drop the mark when they replace the account. An account without a
+ * mark was therefore created by an older release, and never expires.
  */
 
-/** `contested`: the account replaced one with another password, so the owner of the mailbox may not know this one. */
+/**
+ * `expires`: a normal sign-up.
+ * `contested`: the sign-up replaced an unverified account that had a different password. An attacker, rather than the
+ * mailbox owner, may have chosen the current password.
+ */
 type SignUpMark = 'expires' | 'contested';
 
-/** An unverified account with a mark is deleted at this age. */
+/** An unverified account with either mark is deleted at this age. */
 export const UNVERIFIED_LIFETIME_MS = 30 * 86_400_000;
 
-/** Matches an encrypted code with any mark in SQL's LIKE. */
+/** A SQL LIKE pattern that matches an encrypted code with either mark. */
 export const MARKED_CODE_PATTERN = '%.%.%';
 
 export function withSignUpMark(sealedEmailCode: string, mark: SignUpMark): string {
@@ -22,7 +28,7 @@ interface SignUp {
   readonly sealedEmailCode: string;
 }
 
-/** Whether the emailed code alone must not verify the account. */
+/** Whether the account is contested. The emailed code is not enough to verify a contested account. */
 export function isContested(account: SignUp): boolean {
   return !account.verified && markOf(account) === 'contested';
 }

@@ -17,10 +17,10 @@ export interface SpelledAccount {
 }
 
 /**
- * Returns the candidate spellings for the current password, most likely first. Returns only one after a sign-in has
- * confirmed it.
- * On a password change, old clients derive the old password with the spelling from the server, but the new one with the
- * user's input (usually lowercase).
+ * Returns the candidate spellings for the current password, most likely first. Once a sign-in has confirmed a spelling,
+ * returns only that spelling.
+ * A password change can change the spelling: old clients salt the old password with the spelling that the server
+ * reports, but salt the new password with the user's input (usually lowercase).
  */
 export function likelySpellings({
   email,

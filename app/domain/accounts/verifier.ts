@@ -1,4 +1,7 @@
-/** Server-side password hashing: stretches authPW and derives the verifier hash and wrapping key from the result. */
+/**
+ * Server-side password hashing. Runs scrypt on authPW (the password hash that the client sends), and derives the
+ * verifier hash and a key-wrapping key from the result.
+ */
 
 import { hkdfSync, type ScryptOptions, scrypt } from 'node:crypto';
 import { promisify } from 'node:util';
@@ -21,7 +24,7 @@ const SCRYPT_COST: ScryptOptions = { N: 65_536, r: 8, p: 1, maxmem: 128 * 65_536
 interface VerifierKeys {
   /** 32 bytes. Compared with the stored value to verify the password. */
   readonly verifyHash: Buffer;
-  /** 32 bytes; XOR with wrapWrapKb gives wrapKb. */
+  /** 32 bytes. Removes the server's layer of encryption from the user's key kB: wrapKb = wrapWrapKb XOR wrapwrapKey. */
   readonly wrapwrapKey: Buffer;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Maps an account to its token server users: one per application (Firefox, Thunderbird), plus one per data set retained
- * during a migration.
+ * Builds and parses the email-style names that identify an account's users on the token server. An account has one user
+ * per application (Firefox, Thunderbird). It also has a "kept" user for each extra set of Sync data that was retained
+ * during a server migration.
  */
 
 /** `UID[:thunderbird][:keptN]@HOST` */
@@ -16,7 +17,7 @@ export interface AccountUser {
   readonly host: string;
 }
 
-/** Parses a user's address. Returns undefined if it is not in the format that the accounts service issues. */
+/** Parses a user name. Returns undefined if the name is not in the format that the accounts service issues. */
 export function parseAccountUser(email: string): AccountUser | undefined {
   const [, name, uid, kept, host] = ACCOUNT_USER.exec(email) ?? [];
   if (name === undefined || uid === undefined || host === undefined) return undefined;
@@ -24,7 +25,7 @@ export function parseAccountUser(email: string): AccountUser | undefined {
 }
 
 /**
- * Returns the user address for Thunderbird's data. If Firefox and Thunderbird shared storage, each would disable the
+ * Returns the user name for Thunderbird's data. If Firefox and Thunderbird shared storage, each would disable the
  * other's sync engines.
  * @param firefoxUser `UID@HOST`. The result cannot collide with a real user, because no issuer certifies a local part
  * with a colon.
@@ -34,9 +35,9 @@ export function thunderbirdUser(firefoxUser: string): string {
 }
 
 /**
- * Returns the address under which a user's extra data set is retained. It is never issued a token, and is not purged
- * while the account exists.
- * @param number consecutive, starting at 1
+ * Returns the user name under which an extra data set is retained. No token is ever issued for this name, and its data
+ * is not purged while the account exists.
+ * @param number the data set's number. Sets are numbered consecutively from 1.
  */
 export function keptUser(user: string, number: number): string {
   return user.replace('@', `:kept${number}@`);

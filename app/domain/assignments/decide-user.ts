@@ -1,6 +1,6 @@
 /**
- * Compares a credential's claims with the stored user and decides whether to accept, reject, update or assign the user.
- * Pure functions.
+ * The token server's rules for Sync users. Compares a credential's claims with the stored user, and decides whether to
+ * accept, reject or update the user, or to assign new storage. Pure functions.
  */
 
 /** Claims used to detect stale credentials. Times are ms since the epoch, and 0 means unknown. */
@@ -17,7 +17,10 @@ export interface UserClaims {
 export interface KnownUser extends UserClaims {
   /** Previous client states, which are never accepted again. */
   readonly oldClientStates: readonly string[];
-  /** False if the node was removed or compromised, or the user was unassigned from it. */
+  /**
+   * Whether the user has a storage node. False if the node was removed or compromised, or the user was unassigned from
+   * it.
+   */
   readonly hasNode: boolean;
 }
 
@@ -113,7 +116,7 @@ function mergeClaims(known: KnownUser, { generation, keysChangedAt, clientState 
   };
 }
 
-/** The client states that are no longer accepted once a user has the new one. */
+/** Returns the client states to reject from now on: all of the user's stored states except the new state. */
 export function clientStatesBefore({ clientState }: UserClaims, known: KnownUser | undefined): readonly string[] {
   if (known === undefined) return [];
   return [...known.oldClientStates, known.clientState].filter((state) => state !== clientState);

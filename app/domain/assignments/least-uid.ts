@@ -1,10 +1,11 @@
 /**
- * A time-based lower bound for new uids, so that a database restored from a backup does not reuse uids allocated after
- * that backup.
+ * A time-based lower bound for new uids (the numeric user ids on Sync storage nodes). It prevents a restored database
+ * from reusing uids that were allocated after its backup.
  */
 
 /**
- * 2026-01-01. MySQL-backed storage servers require uids below 2^31, which the seconds since this date reach in 2094.
+ * The lower bound counts seconds from 2026-01-01. The count stays below 2^31, the limit of MySQL-backed storage
+ * servers, until 2094.
  */
 const UID_EPOCH_MS = Date.UTC(2026, 0, 1);
 

@@ -29,7 +29,7 @@ export const nodeSecretsSchema = z.discriminatedUnion('kind', [
 ]);
 export type NodeSecrets = z.infer<typeof nodeSecretsSchema>;
 
-/** Whether a URL is short enough to be the address of a node. */
+/** Whether a URL is within the length limit for a storage node's URL. */
 export function isNodeAddress(url: string): boolean {
   return url.length <= ADDRESS_CHARACTERS_MAX;
 }

@@ -1,6 +1,6 @@
 /**
- * The token server's signing secret and its rotation. It holds the secrets shared with each storage node and the key
- * that hashes user ids for metrics.
+ * Creates and rotates the token server's signing secret. This JSON document contains the secrets shared with each
+ * storage node, and the key that hashes user ids for metrics.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -24,7 +24,7 @@ const RETENTION_SECONDS = 86_400 + 7200;
 const PENDING_SINCE = 4_102_444_800;
 
 export const signingSecretSchema = z.strictObject({
-  /** Used as text. */
+  /** The HMAC key for user ids. It is used as text, without hex decoding. */
   metricsKey: z.string().min(1).max(256),
   nodeSecrets: nodeSecretsSchema,
 });
@@ -37,8 +37,8 @@ export function createSigningSecret(): SigningSecret {
 }
 
 /**
- * Adds a secret for the node if it has none. Tokens cannot be issued for a node without one. @param now ms since the
- * epoch
+ * Adds a secret for the node if it has none. Tokens cannot be issued for a node without a secret.
+ * @param now ms since the epoch
  */
 export function withNodeSecret(secret: SigningSecret, { node, now }: { node: string; now: number }): SigningSecret {
   const hasOne = secretsOf(secret.nodeSecrets, node).length > 0;
@@ -46,8 +46,8 @@ export function withNodeSecret(secret: SigningSecret, { node, now }: { node: str
 }
 
 /**
- * Moves a node's secrets to its new URL from the most recent URL that has any, and removes the entries for its other
- * URLs.
+ * Updates the secrets after a node's URL changes. The secrets of its most recent listed URL move to the new URL `to`.
+ * The entries for its other URLs are removed.
  * @param addresses all URLs that the node has had, most recently used last
  */
 export function withMovedNodeSecrets(
@@ -66,11 +66,14 @@ export function withMovedNodeSecrets(
 
 interface NewNodeSecret {
   readonly node: string;
-  /** ms since the epoch, as is `from`. */
+  /** The current time, in ms since the epoch. */
   readonly now: number;
-  /** When the secret starts signing tokens. If undefined, it stays pending until the node is known to accept it. */
+  /**
+   * When the secret starts signing tokens, in ms since the epoch. If undefined, the secret stays pending until the node
+   * is known to accept it.
+   */
   readonly from: number | undefined;
-  /** `kept` retains older secrets while tokens signed with them may still be valid. */
+  /** What happens to the node's older secrets. `kept` retains them while tokens signed with them may still be valid. */
   readonly others: 'kept' | 'dropped';
 }
 
@@ -121,7 +124,7 @@ export function withoutPendingSecret(secret: SigningSecret, node: string): Signi
   return { ...secret, nodeSecrets: { kind: 'listed', nodes: { ...nodeSecrets.nodes, [node]: known } } };
 }
 
-/** Activates the pending secret that a node has accepted. Does nothing if that secret is no longer pending. */
+/** Activates `taken`, a pending secret that the node has accepted. Does nothing if that secret is no longer pending. */
 export function withAcceptedSecret(
   secret: SigningSecret,
   { node, taken, now }: { readonly node: string; readonly taken: string; readonly now: number },

@@ -8,7 +8,7 @@ const KEY_TIME_DIGITS = 13;
 const HASHED_ID_CHARACTERS = 32;
 
 export interface TokenUser extends UserClaims {
-  /** The user's address, `NAME@ISSUER`. */
+  /** The user's email-style name, `NAME@ISSUER`. */
   readonly email: string;
   /** The user's numeric id on the storage node. */
   readonly uid: number;

@@ -16,7 +16,7 @@ interface CertificateInput {
   readonly generation: number;
   /** When the session was created, in seconds. */
   readonly lastAuthAt: number;
-  /** When kB last changed, in ms. */
+  /** When the user's Sync encryption key (kB) last changed, in ms. */
   readonly keysChangedAt: number;
   /** The session's device id, 32 hex characters. */
   readonly deviceId: string | null;

@@ -46,8 +46,8 @@ interface Verification {
   readonly hash: string;
   readonly text: Buffer;
   /**
-   * A bare key, because passing options costs node:crypto as much as an RSA signature. The defaults are PKCS #1 v1.5
-   * and DER.
+   * A plain KeyObject rather than an options object, which takes node:crypto as long to process as an RSA signature.
+   * The default padding (PKCS #1 v1.5) and encoding (DER) are correct.
    */
   readonly key: KeyObject;
   readonly signature: Buffer;

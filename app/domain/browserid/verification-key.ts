@@ -122,5 +122,6 @@ function hexOfDecimal(text: string): string {
 }
 
 function bitLength(bytes: Buffer): number {
+  // clz32 counts leading zeros in 32 bits, which is 24 more than the first byte has.
   return 8 * bytes.length - Math.clz32(bytes[0] ?? 0) + 24;
 }

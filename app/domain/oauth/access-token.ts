@@ -13,9 +13,9 @@ interface AccessTokenClaims {
    * The stored id of the issuing session or refresh token. Once that is revoked, this service rejects the access token.
    */
   readonly sessionStoredId: string;
-  /** The account's generation at signing time, in ms. */
+  /** The account's generation when the token is signed. It increases with every password change or reset. */
   readonly generation: number;
-  /** ms */
+  /** When the user's Sync encryption key last changed, in ms since the epoch. */
   readonly keysChangedAt: number;
   readonly lifeSeconds: number;
 }

@@ -26,8 +26,9 @@ const storedGrant = codeGrant.extend({
 export type StoredGrant = z.infer<typeof storedGrant>;
 
 /**
- * Derives the refresh token for a code. The webhead picks the seed so that it can sign the access token before the code
- * is consumed. Hashing prevents it from choosing the token itself and overwriting an existing one.
+ * Derives the refresh token for an authorization code. The webhead (the public HTTP service) picks the seed, because it
+ * needs the refresh token's id to sign the access token before the code is consumed. The hash prevents a webhead from
+ * choosing the token directly and overwriting an existing token.
  * @returns 64 hex characters
  */
 export function refreshTokenOf({ code, seed }: { readonly code: string; readonly seed: string }): string {

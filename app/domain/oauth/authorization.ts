@@ -64,9 +64,9 @@ export function decideScope(
 }
 
 /**
- * Limits the requested scopes to `limits`. For a browser, unsupported scopes are dropped, because it requests every
- * scope it knows and aborts sign-in on an error. Returns undefined if none remain, or if any other client requests a
- * disallowed scope.
+ * Restricts the requested scopes (`asked`) to `limits`. A browser's unsupported scopes are dropped, because browsers
+ * request every scope that they know and abort sign-in on an error.
+ * @returns undefined if no scope remains, or if a non-browser client requests a disallowed scope.
  */
 export function scopeWithin(
   limits: string,

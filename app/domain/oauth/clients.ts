@@ -33,8 +33,8 @@ const CLIENT = z.strictObject({
   }),
   scope: scopeList,
   /**
-   * Marks a client that signs in to the account itself. It can exchange a session directly for access tokens, and
-   * unsupported scopes are dropped from its requests. Other clients are rejected if they request a disallowed scope.
+   * Marks a first-party client such as Firefox. It can exchange a session directly for access tokens, and unsupported
+   * scopes are dropped from its requests. Other clients are rejected if they request a disallowed scope.
    */
   isBrowser: z.boolean().optional(),
 });

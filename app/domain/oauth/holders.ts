@@ -1,12 +1,19 @@
 /**
- * Groups an account's sessions and refresh tokens by the client that holds them, and traces what issued them. Pure.
+ * Groups an account's credentials (sessions and refresh tokens) by holder, which is the browser or app that owns them.
+ * Pure functions.
  *
- * A password sign-in creates a holder, identified by its session id. A browser that proves that it has the session gets its further
- * credentials under the same holder. Any other grant starts a holder that descends from the session's, with the id of its authorization code.
- * Each credential stores the whole chain, so that it can be traced after the credentials in between are gone.
+ * A password sign-in creates a root holder, whose id is the session's id. If a browser proves that it has the session,
+ * its later credentials belong to the same holder. Any other OAuth grant creates a child holder, whose id is the
+ * authorization code's id.
+ *
+ * Each credential stores its lineage: the holder ids from the root down to its own holder. A credential can therefore
+ * be traced to its sign-in even after its ancestors are deleted.
  */
 
-/** The maximum chain length. A credential that is issued deeper than this joins the holder that issued it. Real clients reach 2. */
+/**
+ * The maximum number of holders in a lineage. At this depth, a new credential joins its issuer's holder. Real clients
+ * need a depth of 2.
+ */
 const LINEAGE_MAX = 8;
 
 export interface Credential {
@@ -18,7 +25,7 @@ export interface Credential {
 
 type Traced = Pick<Credential, 'storedId' | 'lineage'>;
 
-/** The ids of a credential's holders, from the sign-in with the password to its own. */
+/** Returns the holder ids in a credential's lineage, root first. */
 export function holdersOf({ lineage, storedId }: Traced): readonly string[] {
   return lineage?.split(' ') ?? [storedId];
 }
@@ -29,15 +36,18 @@ export function holderOf(credential: Traced): string {
 }
 
 /**
- * The lineage of a credential that a session issues.
- * @param newHolder id for a client that does not hold the session; undefined for one that does
+ * Returns the lineage for a new credential that `session` issues.
+ * @param newHolder the id of the child holder to create. Omit it if the recipient already holds the session.
  */
 export function lineageFrom(session: Traced, newHolder?: string): string {
   const holders = holdersOf(session);
   return (newHolder === undefined || holders.length >= LINEAGE_MAX ? holders : [...holders, newHolder]).join(' ');
 }
 
-/** The entries of the list of attached clients: one for each holder, and one for each further device that a holder has registered. */
+/**
+ * Groups credentials into the rows of the account's "attached clients" list. Each holder has one row. If a holder has
+ * registered several devices, each device after the first has a separate row.
+ */
 export function attachedEntries<One extends Credential>(credentials: readonly One[]): readonly (readonly One[])[] {
   const oldestFirst = credentials.toSorted((a, b) => a.createdAt - b.createdAt || (a.storedId < b.storedId ? -1 : 1));
   return [...Map.groupBy(oldestFirst, holderOf).values()].flatMap((held) => {

@@ -1,4 +1,7 @@
-/** The fields of a command's log line that identify its account and its client. */
+/**
+ * Builds the audit fields in the log line of a dbwriter command: the account's uid and a hash of the client's IP
+ * address.
+ */
 
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { createHmac } from 'node:crypto';
@@ -26,7 +29,11 @@ export function auditAccount(uid: string): void {
   if (fields !== undefined) fields.uid = uid;
 }
 
-/** @param hashKey keys the hash of the client address, so that the log shows which requests share an address but not the address */
+/**
+ * Extracts the audit fields from a command's input.
+ * @param hashKey the HMAC key for the client's IP address. The hash lets operators correlate requests without revealing
+ * the address.
+ */
 export function auditFieldsOf(input: AuditedInput, hashKey: Uint8Array | undefined): AuditFields {
   const { uid, request, clientAddress = request?.clientAddress } = input;
   const fields: AuditFields = typeof uid === 'string' && UID.test(uid) ? { uid } : {};
@@ -35,7 +42,7 @@ export function auditFieldsOf(input: AuditedInput, hashKey: Uint8Array | undefin
   return { ...fields, client: hash.slice(0, CLIENT_HASH_CHARACTERS) };
 }
 
-/** Runs a command, which may add its account to `fields`. */
+/** Runs a command in an async context where {@link auditAccount} writes to `fields`. */
 export function withAudit<Result>(fields: AuditFields, command: () => Result): Result {
   return current.run(fields, command);
 }

@@ -1,4 +1,4 @@
-/** The dbwriter's configuration schema. */
+/** The configuration schema of the dbwriter, the only service that writes to the account store. */
 
 import * as z from 'zod';
 import { isLoopback } from '../../platform/addresses.ts';
@@ -108,6 +108,7 @@ export const DBWRITER_SETTINGS = z
   })
   .check((payload) => {
     const { value } = payload;
+    // Each call reports an invalid setting, with the value that was expected.
     const need = createIssueReporter(payload);
     checkStore('DBWRITER', value, need);
     if (value.DBWRITER_STORE === 'cassandra' && value.DBWRITER_MIGRATE_AT_START)

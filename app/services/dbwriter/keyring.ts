@@ -41,7 +41,10 @@ export function keyringOf({ currentKeyId, keys }: z.infer<typeof keyringSecret>)
   return { currentKeyId, keys: new Map(bytes) };
 }
 
-/** @returns the id of a key of `older` that `keyring` lacks or has replaced; undefined if it has them all */
+/**
+ * Checks that `keyring` contains every key in `older`.
+ * @returns the id of the first key that is missing or different, or undefined if all keys match
+ */
 export function missingKeyId(keyring: SealingKeyring, older: SealingKeyring): string | undefined {
   return [...older.keys].find(([id, key]) => Buffer.compare(keyring.keys.get(id) ?? Buffer.of(), key) !== 0)?.[0];
 }

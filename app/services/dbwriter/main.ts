@@ -1,4 +1,7 @@
-/** Entry point of the dbwriter service. */
+/**
+ * Entry point of the dbwriter, the only service that writes to the account store. It also sends email and publishes
+ * account events.
+ */
 
 import { randomBytes } from 'node:crypto';
 import { SYNC_SERVICE } from '../../domain/assignments/services.ts';
@@ -177,7 +180,10 @@ function storageServiceOf(config: DbwriterConfig) {
   return { storage: client, close };
 }
 
-/** The SQLite store revokes token server credentials itself, so it needs a relay only to publish to SNS. */
+/**
+ * Starts relaying account events. With SQLite a relay is needed only for SNS, because that store applies events to the
+ * token server's tables itself.
+ */
 async function startRelay(
   config: DbwriterConfig,
   { accountsHost, ...deps }: { store: Store; accountsHost: string; now: () => number; log: Log },

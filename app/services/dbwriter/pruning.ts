@@ -5,7 +5,7 @@ import type { AccountStore, PruneOptions } from '../../storage/ports.ts';
 import { startPeriodicTask } from './periodic-task.ts';
 
 const INTERVAL_MS = 60_000;
-/** Small enough that a batch blocks other writes for only a few milliseconds. */
+/** Rows per batch. A batch of this size blocks other writes for only a few milliseconds. */
 const BATCH_SIZE = 200;
 /** Batches per run. Any remaining rows are deleted in the next run. */
 const MAX_BATCHES = 50;

@@ -1,6 +1,6 @@
 /**
- * The dbwriter's HTTP server. Each command is a route, and each calling service may use only the commands in its own
- * table.
+ * The HTTP server of the dbwriter, the only service that writes to the account store. Each command is a route. Each
+ * calling service has a command table, which lists the commands that the service may run.
  */
 
 import type { FastifyError, FastifyInstance, FastifyReply } from 'fastify';
@@ -17,7 +17,8 @@ import { StoreUnavailable } from '../../storage/errors.ts';
 import { auditFieldsOf, withAudit } from './command-audit.ts';
 
 /**
- * Sized for the largest input, a device message. It is JSON nested in JSON and takes up to three bytes per character.
+ * The request body limit. The largest input is a device message, which is JSON nested in JSON and takes up to three
+ * bytes per character.
  */
 const BODY_BYTES_MAX = 3 * DEVICE_COMMAND_CHARACTERS_MAX + 16_384;
 const RETRY_AFTER_SECONDS = 5;

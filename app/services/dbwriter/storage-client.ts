@@ -1,6 +1,4 @@
-/**
- * Connects to the Sync storage service lazily, because its client uses memory and few users view their storage usage.
- */
+/** The dbwriter's connection to the Sync storage service. The client is loaded on first use to save memory. */
 
 import { readPairSecrets } from '../../platform/secrets.ts';
 import type { ServiceCaller } from '../../platform/service-call/caller.ts';
@@ -8,7 +6,7 @@ import type { StorageClient } from '../syncstorage/client.ts';
 
 const CONNECTIONS_MAX = 4;
 const CALLS_MAX = 32;
-/** Shorter than the webheads' timeout for dbwriter calls. */
+/** Shorter than the timeout of the dbwriter's own callers. */
 const CALL_TIMEOUT_MS = 1500;
 
 export interface StorageConnection {

@@ -1,4 +1,7 @@
-/** The client that webheads use to call the keysigner. */
+/**
+ * The client that webheads (the public HTTP service) use to call the keysigner, which signs certificates and access
+ * tokens.
+ */
 
 import * as z from 'zod';
 import type { PublishedKey } from '../../domain/browserid/support-document.ts';
@@ -44,8 +47,8 @@ type AccessTokenOutcome =
 
 export interface KeysignerClient {
   /**
-   * @param options.isTimed adds `hopMs` to the result: the call duration minus the time spent in the keysigner. Omitted
-   * if an older keysigner does not report that time.
+   * @param options.isTimed adds `hopMs` to the result: the call's latency minus the time spent in the keysigner.
+   * `hopMs` is omitted if an older keysigner does not report its time.
    * @throws KeysignerUnavailable within the caller's timeout
    */
   signCertificate(request: CertificateRequest, options?: { readonly isTimed: boolean }): Promise<SignedOutcome>;

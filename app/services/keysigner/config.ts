@@ -1,4 +1,4 @@
-/** The keysigner's configuration schema. */
+/** The configuration schema of the keysigner, the service that signs certificates and access tokens. */
 
 import * as z from 'zod';
 import {

@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 import * as z from 'zod';
 import { HOUR_MS } from '../../platform/durations.ts';
 
-/** Relying services cache support documents for less than this. */
+/** How long a new key is published before it may sign. Relying services cache the published keys for less than this. */
 export const PUBLISHED_BEFORE_SIGNING_MS = 24 * HOUR_MS;
 /**
  * How long a previous key stays published: 24 hours for certificates to expire (access tokens expire sooner), plus 24

@@ -1,4 +1,4 @@
-/** Entry point of the keysigner service. */
+/** Entry point of the keysigner, the service that signs certificates and access tokens. */
 
 import { listeningPort, tlsFiles } from '../../platform/http-server.ts';
 import { logListening, runService } from '../../platform/lifecycle.ts';

@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 
-/** Each of these is also a route for a single request. */
+/** The paths allowed in a batch entry. Each path is also a route that accepts a single request. */
 export type SignaturePath = '/v1/certificates' | '/v1/access-tokens';
 
 /**
@@ -13,8 +13,8 @@ export const TIMING_QUERY = '?timing=hop';
 export const SIGNATURE_BATCH_PATH = '/v1/signatures';
 
 /**
- * Eight requests share the cost of one HTTP call. A single-core keysigner signs them in about 10 ms and responds only
- * when all are done.
+ * The maximum number of requests per batch. A single-core keysigner signs eight in about 10 ms, and responds only when
+ * all are done.
  * Keysigners reject larger batches, so raise the server's limit one release before clients send more.
  */
 export const MAX_SIGNATURE_BATCH = 8;

@@ -1,6 +1,6 @@
 /**
- * Batches a webhead's signing requests. A lone request is sent immediately, and requests that arrive during another
- * call are sent together.
+ * Batches signing requests to the keysigner. A lone request is sent immediately, and requests that arrive during
+ * another call are sent together.
  */
 
 import { currentRequestId } from '../../platform/request-id.ts';

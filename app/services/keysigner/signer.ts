@@ -13,7 +13,10 @@ import type { SigningKeys } from './signing-keys.ts';
 
 export const RETRY_AFTER_SECONDS = 5;
 const TOKEN_ID_BYTES = 16;
-/** More than any clock skew. A certificate with a future timestamp would lock the user out until that time. */
+/**
+ * How far in the future an account timestamp may be. This exceeds any clock skew. A certificate with a future timestamp
+ * would lock the user out until that time.
+ */
 const MAX_FUTURE_MS = 86_400_000;
 
 const hexId = (characters: number) => z.string().regex(new RegExp(`^[0-9a-f]{${characters}}$`));

@@ -1,4 +1,7 @@
-/** Settings of a log router. */
+/**
+ * Settings of a log router, the service that receives a region's logs and forwards them to OpenSearch, S3 and
+ * CloudWatch.
+ */
 
 import * as z from 'zod';
 import {
@@ -16,7 +19,7 @@ import {
 } from '../../platform/config.ts';
 
 const RETENTION_DAYS_MAX = 90;
-/** Several times the size of one write batch. */
+/** The minimum queue size, which is several times the size of one write batch. */
 const QUEUE_BYTES_MIN = 2 ** 24;
 const QUEUE_BYTES_MAX = 2 ** 44;
 

@@ -1,4 +1,6 @@
-/** Converts frames from log agents into documents for OpenSearch and the archive. */
+/**
+ * Converts frames (one log line each) from the instances' log agents into documents for OpenSearch and the S3 archive.
+ */
 
 import { createHash } from 'node:crypto';
 import { type LogObject, readJsonLine, readTextLine, timeOfJournal, timeOfSegment } from '../../platform/log-lines.ts';
@@ -16,6 +18,7 @@ export interface LineDocument {
   readonly id: string;
   /** When the line was written, in ms since the epoch. */
   readonly writtenAt: number;
+  /** The document's JSON fields. */
   readonly members: LogObject;
 }
 
@@ -34,7 +37,7 @@ export function toLogDocument({ frame, arrivedAt }: ArrivedFrame): LineDocument 
   const fields = readJsonLine(line);
   if (fields === undefined) return textToDocument(line, { origin, at, arrivedAt });
   const { id, time } = fields;
-  // Ignore ids in journal entries: third-party programs write there, and their ids may not be globally unique.
+  // Ignore ids in systemd journal entries: third-party programs write there, and their ids may not be globally unique.
   const hasId = at === undefined && isUsableId(id);
   return buildDocument(
     { ...fields, ...origin },
@@ -51,7 +54,7 @@ function isUsableId(id: unknown): id is string {
 
 interface Origin {
   readonly origin: LogObject;
-  /** Timestamp of a journal entry, in µs since the epoch. */
+  /** Timestamp of a systemd journal entry, in µs since the epoch. Undefined for a line from a log file. */
   readonly at: unknown;
 }
 
@@ -61,7 +64,10 @@ function textToDocument(line: string, { arrivedAt, ...from }: Origin & { readonl
   return buildDocument({ ...fields, ...from.origin }, { id: deriveId(line, from), writtenAt });
 }
 
-/** A resent line must get the same timestamp, so the arrival time is the last resort. */
+/**
+ * Returns a timestamp for a line that contains none. A resent line must get the same timestamp, so the arrival time is
+ * the last resort.
+ */
 function fallbackTime({ origin, at, arrivedAt }: Origin & { readonly arrivedAt: number }): number {
   return timeOfJournal(at) ?? timeOfSegment(origin['file']) ?? arrivedAt;
 }

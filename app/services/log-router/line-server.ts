@@ -1,4 +1,7 @@
-/** A RELP server with mutual TLS. It acknowledges log lines once they are in the disk queue. */
+/**
+ * The log router's server for RELP (rsyslog's Reliable Event Logging Protocol), with mutual TLS. It acknowledges log
+ * lines once they are in the disk queue.
+ */
 
 import type { AddressInfo } from 'node:net';
 import { createServer, type TLSSocket } from 'node:tls';
@@ -119,7 +122,10 @@ async function serveConnection(socket: TLSSocket, intake: Intake): Promise<void>
   }
 }
 
-/** A separate function, so that the frames can be garbage-collected while the connection is idle. */
+/**
+ * Stores the frames in one chunk and acknowledges them. This is a separate function so that the frames can be
+ * garbage-collected while the connection is idle.
+ */
 async function storeAndRespond(
   bytes: Buffer,
   { socket, reader, append, budget }: Intake & { readonly socket: TLSSocket; readonly reader: FrameReader },

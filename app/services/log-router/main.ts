@@ -1,4 +1,7 @@
-/** Entry point of the log router. */
+/**
+ * Entry point of the log router, which receives a region's logs, queues them on disk, and forwards them to OpenSearch,
+ * S3 and CloudWatch.
+ */
 
 import { logListening, runService } from '../../platform/lifecycle.ts';
 import { readLogRouterConfig } from './config.ts';

@@ -1,13 +1,19 @@
-/** Bounds the bytes that all connections of a router hold in memory. */
+/** Limits the total memory that a log router's connections use for buffering. */
 
 export interface MemoryBudget<Connection> {
-  /** Sets a connection's buffered bytes; 0 removes it. Over the limit, the largest holders are evicted, possibly this one. */
+  /**
+   * Records how many bytes a connection has buffered. Pass 0 to stop tracking the connection. While the total exceeds
+   * the limit, the connection with the largest buffer is evicted, which may be this connection.
+   */
   hold(connection: Connection, bytes: number): void;
-  /** Counts bytes that no eviction would free, until `work` settles. */
+  /** Adds bytes to the total until `work` settles. Use this for memory that closing a connection would not free. */
   pin(bytes: number, work: () => Promise<void>): Promise<void>;
 }
 
-/** Evicting the largest holder keeps a sender with stalled frames from locking out the others. */
+/**
+ * Creates a budget. It evicts the largest buffer first, so that a sender that stalls mid-frame cannot lock out other
+ * senders.
+ */
 export function createMemoryBudget<Connection>({
   bytesMax,
   evict,

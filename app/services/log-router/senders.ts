@@ -1,4 +1,7 @@
-/** Starts the queue's consumers: OpenSearch, the S3 archive and CloudWatch. Each reads every line independently. */
+/**
+ * Starts the consumers of the log router's disk queue, which send to OpenSearch, the S3 archive and CloudWatch. Each
+ * consumer reads every line independently.
+ */
 
 import { join } from 'node:path';
 import type { Environment } from '../../platform/config.ts';
@@ -84,7 +87,7 @@ export async function startSenders({ config, environment, queue, log }: SendersO
 
 async function openSearch({ LOG_ROUTER_SEARCH_URL: url, LOG_ROUTER_SEARCH_REGION: region }: LogRouterConfig) {
   const { protocol, hostname } = new URL(url);
-  // Requests are unsigned only for an OpenSearch on loopback, as in tests or on a box.
+  // Requests are unsigned only for an OpenSearch on loopback, as in tests or a single-host deployment.
   const isLocal = protocol === 'http:' && LOOPBACK.includes(hostname);
   const sign = isLocal
     ? undefined

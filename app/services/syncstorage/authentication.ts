@@ -13,8 +13,8 @@ import type { RevokedUsers } from './store/revoked-users.ts';
 /** Token cache size. Tokens last about an hour, so this covers 1,000 users with several devices each. */
 const TOKEN_CACHE_SIZE = 5000;
 /**
- * The methods denied to revoked tokens. Reads and deletes use no disk space, and the purge job deletes with such
- * tokens.
+ * The methods denied to revoked tokens. Reads and deletes stay allowed: they use no disk space, and the purge job needs
+ * to delete a revoked user's data.
  */
 const UPLOADS: ReadonlySet<string> = new Set(['PUT', 'POST']);
 
@@ -25,7 +25,7 @@ interface VerifiedToken {
   readonly key: Buffer;
   /** The secret that signed the token. The cache entry is invalid once that secret is removed. */
   readonly signedBy: NodeSecret;
-  /** The node address that the client's MAC covers. */
+  /** The parts of the storage node's URL that the client's MAC covers. */
   readonly address: { readonly host: string; readonly port: number; readonly prefix: string };
 }
 
@@ -82,7 +82,10 @@ export function createAuthentication(options: AuthenticationOptions): (request: 
   };
 }
 
-/** Most clients send no payload hash, so none is required. */
+/**
+ * Verifies the Hawk payload hash. Passes if the body has not been read yet, or if there is no hash, because most
+ * clients send none.
+ */
 function isSignedBody(
   hash: string | undefined,
   { contentType, body }: { contentType: string; body: unknown },

@@ -1,4 +1,7 @@
-/** Limits the storage service's connections, and the memory that an unauthenticated client can use on each. */
+/**
+ * Limits the number of connections to the Sync storage service, and the memory that an unauthenticated client can use
+ * per connection.
+ */
 
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -6,16 +9,21 @@ import { clientNetwork } from '../../platform/addresses.ts';
 import { createSiteOf } from '../../platform/client-sites.ts';
 import { BOUNDS } from './limits.ts';
 
-/** Firefox sends about 10, and a proxy adds a few. Further headers are ignored. */
+/**
+ * The maximum number of request headers. Firefox sends about 10, and a proxy adds a few. Further headers are ignored.
+ */
 const HEADERS_MAX = 100;
-/** Neither Firefox nor proxies pipeline requests. Node would queue thousands of responses for a client that reads none. */
+/**
+ * The maximum number of pipelined requests. Neither Firefox nor proxies pipeline. Without a limit, Node would queue
+ * thousands of responses for a client that never reads them.
+ */
 const PIPELINED_MAX = 4;
-/** What an llhttp callback returns to end parsing. */
+/** The return value with which a callback aborts llhttp, Node's HTTP parser. */
 const PARSE_ERROR = -1;
 
 interface Connection {
   readonly socket: Socket;
-  /** The peer's IPv4 address or IPv6 /48. Behind a proxy it is the same for all. */
+  /** The peer's IPv4 address or IPv6 /48. Behind a proxy, all connections have the same site. */
   readonly site: string | undefined;
   /** Requests without a finished response. */
   requests: number;
@@ -31,12 +39,17 @@ export interface Connections {
 }
 
 /**
- * At the bound, a new connection replaces an idle one, which has no authenticated request in flight: the least recently used one of the
- * site that has the most. So a flood from one site cannot close the connections of others before they have sent a request.
+ * Enforces the limits on a server. At the connection limit, each new connection evicts an idle connection (one with no
+ * authenticated request in flight).
+ * The victim is the least recently used connection of the site with the most idle connections. A flood from one site
+ * therefore cannot evict other clients before they send a request.
  * @param report logs why a connection was closed
  */
 export function boundConnections(server: Server, report: (reason: string) => void): Connections {
-  /** The key is the peer's address, because with TLS a request has another socket object than its connection. */
+  /**
+   * Open connections, keyed by IP address and port. The socket cannot be the key: with TLS, the `connection` and
+   * `request` events have different socket objects.
+   */
   const open = new Map<string, Connection>();
   const keyOf = ({ remoteAddress, remotePort, localAddress }: Socket) =>
     `${remoteAddress} ${remotePort} ${localAddress}`;
@@ -94,7 +107,10 @@ export function boundConnections(server: Server, report: (reason: string) => voi
   };
 }
 
-/** Node parses all that it has read, even from a destroyed socket: up to 2,000 requests. It has no public way to stop that. */
+/**
+ * Aborts a socket's HTTP parser. Node otherwise parses all buffered data (up to 2,000 requests) even after the socket
+ * is destroyed. There is no public API for this.
+ */
 function stopParsing(socket: Socket): void {
   const { parser } = socket as { parser?: { onIncoming: () => number } | null };
   if (parser !== undefined && parser !== null) parser.onIncoming = () => PARSE_ERROR;

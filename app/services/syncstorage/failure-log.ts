@@ -4,22 +4,29 @@ import type { FastifyRequest } from 'fastify';
 import type { Log } from '../../platform/log.ts';
 import { createRateLimit } from '../../platform/rate-limit.ts';
 
-/** Applies per user and status, or per reason for unauthenticated requests. */
+/**
+ * The rate limit for log lines. It applies to each combination of status code and user. For unauthenticated requests,
+ * the failure reason replaces the user.
+ */
 const LINES = { burst: 10, perMinute: 2, keysMax: 5000 };
 const SUMMARY_AFTER_MS = 60_000;
 
 export interface Failure {
   readonly reason: string;
-  /** Undefined: no response was sent. */
+  /** Undefined if the connection was closed without a response. */
   readonly statusCode?: number;
   readonly request?: FastifyRequest;
-  /** An error of the service itself. */
+  /** Set only for an internal error, as opposed to a rejected request. */
   readonly error?: unknown;
 }
 
 export type ReportFailure = (failure: Failure) => void;
 
-/** @param now ms @returns `summarize` logs how many lines were left out, which otherwise happens within a minute */
+/**
+ * Creates the failure log. The number of suppressed lines is logged within a minute, or immediately when `summarize` is
+ * called.
+ * @param now a clock in ms
+ */
 export function createFailureLog(log: Log, now: () => number): { report: ReportFailure; summarize(): void } {
   const limit = createRateLimit({ ...LINES, now });
   let lostLines = 0;
@@ -28,7 +35,8 @@ export function createFailureLog(log: Log, now: () => number): { report: ReportF
     lostLines = 0;
   };
   const report: ReportFailure = ({ reason, statusCode, request, error }) => {
-    // Before authentication, reasons are fixed texts: a client cannot make up new keys.
+    // The reasons for unauthenticated requests are fixed strings, so a client cannot evade the limit by generating new
+    // keys.
     if (limit.take(`${statusCode} ${request?.user?.uid ?? reason}`) > 0) {
       lostLines += 1;
       if (lostLines === 1) setTimeout(summarize, SUMMARY_AFTER_MS).unref();

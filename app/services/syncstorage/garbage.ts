@@ -7,7 +7,10 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
 const GROWTH_BYTES_MAX = 16_777_216;
-/** Reading the heap's size costs as much as a database query, and little can be allocated in this time. */
+/**
+ * The minimum interval between checks. Reading heap statistics costs as much as a database query, and little memory can
+ * be allocated in 1 ms.
+ */
 const CHECK_EVERY_MS = 1;
 
 /** @returns a function to call after potentially large allocations. */
@@ -28,7 +31,7 @@ export function createGarbageBound(): () => void {
     const used = usedBytes();
     floor = Math.min(floor, used);
     if (used - floor < GROWTH_BYTES_MAX) return;
-    // The young generation alone is much faster, and often enough.
+    // Try a minor collection first. It is much faster than a full collection and is often sufficient.
     collect({ type: 'minor' });
     if (usedBytes() - floor < GROWTH_BYTES_MAX / 2) return;
     collect();

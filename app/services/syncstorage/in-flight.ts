@@ -1,29 +1,39 @@
 /**
- * Limits in-flight requests and their buffered bytes, per user and in total. A request over the per-user limit is
- * rejected. At the total limit, the service evicts the oldest request of the heaviest users that is waiting for its
- * client. Slow clients therefore cannot lock others out, and a few accounts cannot evict other users' ordinary uploads.
+ * Admission control for the Sync storage service. Limits in-flight requests and their buffered bytes, per user and in
+ * total.
+ * A request that exceeds a per-user limit is rejected. At a total limit, the service evicts a request instead. Only
+ * requests that are waiting for their client can be evicted, and the heaviest users' oldest request goes first. Neither
+ * slow clients nor a few abusive accounts can therefore lock out other users.
  */
 
 import { type StorageRefused, unavailable } from './errors.ts';
 import { BOUNDS } from './limits.ts';
 
-/** Requests up to this size are never evicted to free memory. Together they hold at most half of the total. */
+/** Requests up to this size are never evicted to free memory. Together they use at most half of the memory limit. */
 const SMALL_BYTES = BOUNDS.bytes / BOUNDS.requests / 2;
 
-/** One request's share. After `release` or an eviction, its methods do nothing. */
+/** Tracks the resources of one admitted request. After `release` or an eviction, its methods have no effect. */
 export interface Slot {
   isReleased(): boolean;
   isWaiting(): boolean;
   /** Whether the user has other requests in flight. */
   hasSiblings(): boolean;
-  /** The request holds this many bytes until its client sends or reads more, and can be evicted. @throws StorageRefused 503 */
+  /**
+   * Marks the request as waiting for its client to send or read, with `bytes` buffered. A waiting request can be
+   * evicted.
+   * @throws StorageRefused 503
+   */
   waitForClient(bytes: number): void;
-  /** The service is working on the request, which cannot be evicted. It keeps its bytes. */
+  /** Marks the request as being processed, which protects it from eviction. Its bytes still count toward the limits. */
   work(): void;
   release(): void;
 }
 
-/** @param evict aborts the request after its slot has been released. @throws StorageRefused 503 */
+/**
+ * Admits a user's request.
+ * @param evict called to abort the request if it is evicted. Its slot has already been released by then.
+ * @throws StorageRefused 503
+ */
 export type Admit = (uid: number, evict: (refusal: StorageRefused) => void) => Slot;
 
 interface Usage {
@@ -42,7 +52,7 @@ interface Entry {
 export function createAdmission(): Admit {
   const total: Usage = { requests: 0, bytes: 0 };
   const users = new Map<number, Usage>();
-  /** In the order in which they began to wait. */
+  /** Requests that are waiting for their client, oldest first. */
   const waiting = new Set<Entry>();
 
   const resize = (entry: Entry, bytes: number) => {
@@ -61,7 +71,8 @@ export function createAdmission(): Admit {
   };
   const evictOne = (resource: keyof Usage, candidates: readonly Entry[], reason: string) => {
     const most = Math.max(...candidates.map(({ user }) => user[resource]));
-    // Among users of similar size age decides, or a new upload would lose to stalled ones that are a byte smaller.
+    // Pick the oldest request among users with at least half of the highest usage. If size alone decided, stalled
+    // uploads could survive by staying one byte smaller than new uploads.
     const oldest = candidates.find(({ user }) => 2 * user[resource] >= most);
     if (oldest === undefined) throw unavailable(reason);
     release(oldest);
@@ -94,7 +105,7 @@ export function createAdmission(): Admit {
     total.requests += 1;
     user.requests += 1;
     const entry: Entry = { uid, user, evict, bytes: 0, isReleased: false };
-    // No getters: V8 makes a slow dictionary of an object literal that has any.
+    // Use methods instead of getters, because V8 puts an object literal with getters into slow dictionary mode.
     return {
       isReleased: () => entry.isReleased,
       isWaiting: () => waiting.has(entry),

@@ -1,6 +1,6 @@
 /**
- * The limits that the storage service advertises and enforces. All are listed, because clients assume a lower value for
- * a missing one.
+ * The limits that the Sync storage service advertises and enforces. Every protocol limit is listed, because clients
+ * assume a lower value for any limit that is omitted.
  */
 
 export const LIMITS = {
@@ -20,24 +20,39 @@ const MIB = 1_048_576;
  */
 export const BOUNDS = {
   connections: 512,
-  /** Authenticated requests in flight. Fewer than connections, so that there is always an idle connection to close. */
+  /**
+   * Authenticated requests in flight. This is lower than `connections`, so that there is always an idle connection to
+   * evict.
+   */
   requests: 256,
   userRequests: 16,
-  /** `userRequests` applies only from this total on, so that a program can send many requests in parallel to a quiet service. */
+  /**
+   * `userRequests` is enforced only while at least this many requests are in flight. One client can therefore send many
+   * parallel requests to an idle service.
+   */
   busyRequests: 128,
-  /** Bytes of request and response bodies in memory: six of the largest uploads in total, and two per user. */
+  /**
+   * Bytes of request and response bodies in memory. There is room for six maximum-size uploads in total, and two per
+   * user.
+   */
   bytes: 16 * MIB,
   userBytes: 6 * MIB,
-  /** How long a client may send or read nothing in the middle of a request. */
+  /** The socket inactivity timeout during a request. */
   stalledMs: 60_000,
-  /** Firefox has 13. */
+  /** Collections per user. Firefox uses 13. */
   userCollections: 100,
-  /** Uncommitted batches. An interrupted sync leaves one behind for two hours. */
+  /** Uncommitted batches per user. An interrupted sync leaves a batch behind for two hours. */
   userBatches: 200,
-  /** Records in one upload. Up to this many, those beyond `max_post_records` are listed as failed. */
+  /**
+   * An upload with more records than this is rejected entirely. In a smaller upload, records beyond `max_post_records`
+   * are reported as failed.
+   */
   uploadRecords: 1000,
-  /** Arrays, objects and their items in a body: as many as `uploadRecords` records with all fields have. */
+  /** JSON values per request body. This is enough for `uploadRecords` records with every field set. */
   jsonValues: 10_000,
-  /** A list of records has two levels. A few more fail only the record that has them. */
+  /**
+   * JSON nesting depth. A valid list of records has a depth of two. Up to this limit, deeper nesting fails only the
+   * affected record.
+   */
   jsonDepth: 16,
 } as const;

@@ -1,4 +1,4 @@
-/** Entry point of the storage service. */
+/** Entry point of the storage service, which stores Firefox Sync data in SQLite. */
 
 import { signingSecretSchema } from '../../domain/assignments/signing-secret.ts';
 import { listeningPort, tlsFiles } from '../../platform/http-server.ts';

@@ -10,7 +10,7 @@ const CACHE_TTL_MS = 10_000;
 /** Minimum interval between reloads triggered by unrecognized tokens. */
 const MIN_RELOAD_INTERVAL_MS = 1000;
 
-/** A token signing secret and the node address for which it is valid. */
+/** A token signing secret and the node URL for which it is valid. */
 export interface NodeSecret {
   readonly node: string;
   readonly secret: string;
@@ -24,7 +24,7 @@ export interface NodeSecretsReader {
 }
 
 interface NodeSecretsOptions {
-  /** The addresses of the node. */
+  /** This node's current and former URLs. */
   readonly nodes: readonly string[];
   readonly readSecret: () => Promise<SigningSecret>;
   /** A clock in ms, which may be monotonic. */

@@ -21,8 +21,8 @@ import { registerUserRoutes } from './user-routes.ts';
 /** Without `Retry-After`, clients back off for up to 30 minutes after a 503. */
 const RETRY_AFTER_SECONDS = 10;
 /**
- * A 404 for one of these paths makes clients wipe their server data. They fail to match a route only if a proxy
- * rewrites paths.
+ * A 404 for one of these paths makes clients wipe their server data. These paths can miss the router only if a proxy
+ * rewrites them, so a miss returns 503 instead.
  */
 const WIPE_ON_404_PATHS = /\/(?:info\/collections|storage\/(?:meta\/global|crypto\/keys))\/?(?:\?|$)/;
 /** Allows a 2.5 MB upload over a slow connection. A client would retry a timed-out upload indefinitely. */
@@ -38,7 +38,7 @@ interface ServerOptions extends StorageServerOptions {
   readonly boundGarbage: () => void;
   /** Authenticates a request and returns its uid. */
   readonly authenticate: (request: FastifyRequest) => Promise<number>;
-  /** The addresses of the node, the current one last. */
+  /** This node's former URLs, followed by its current URL. */
   readonly addresses: readonly string[];
   /** ms since the epoch */
   readonly now: () => number;
@@ -72,10 +72,11 @@ export function createStorageServer(options: ServerOptions): FastifyInstance {
   app.addHook('onClose', async () => summarize());
   app.decorateRequest('user', undefined);
   app.removeAllContentTypeParsers();
-  // Routes read a body themselves, once the request is admitted.
+  // Disable Fastify's body parsing. Each route reads the body after the request has passed admission control.
   app.addContentTypeParser('*', (_request, _body, done) => done(null));
   app.addHook('onRequest', (request, _reply, done) => {
-    // Routes parse the query themselves. Fastify's copy of a long one is many times its size.
+    // Free Fastify's parsed query, which can use many times the memory of the query string. Routes parse the query
+    // themselves.
     request.query = undefined;
     boundGarbage();
     done(request.is404 ? unknownPath(request, options.addresses) : undefined);
@@ -133,15 +134,17 @@ function unknownPath({ url }: FastifyRequest, addresses: readonly string[]): Sto
 }
 
 /**
- * Whether the unread remainder of the body is chunked or oversized. Node drains it so that the client can read the
- * response, which is expensive in those cases.
+ * Whether the request has an unread body that is chunked or oversized. Node drains an unread body so that the client
+ * can read the response, and draining is expensive in those two cases.
  */
 function isCostlyToDrain({ raw, headers }: FastifyRequest): boolean {
   const isCostly = 'transfer-encoding' in headers || Number(headers['content-length']) > LIMITS.max_request_bytes;
   return isCostly && !raw.complete;
 }
 
-/** @returns undefined for the outcomes of an ordinary sync */
+/**
+ * Converts an error to a log entry. Returns undefined for a missing record or a 304, which occur in every normal sync.
+ */
 function failureOf(thrown: unknown): Failure | undefined {
   const { statusCode, message: reason } = toStorageError(thrown);
   if (thrown instanceof NoSuchRecord || statusCode === 304) return undefined;

@@ -27,7 +27,7 @@ interface ServiceCallOptions extends ServiceCalls {
   readonly log: Log;
   readonly reader: StorageReader;
   readonly writer: StorageWriter;
-  /** The addresses of the node. */
+  /** This node's current and former URLs. */
   readonly addresses: readonly string[];
   /** ms since the epoch */
   readonly now: () => number;

@@ -5,7 +5,7 @@
 
 const DIGITS = /^(\d{1,15})(?:\.(\d+))?$/;
 
-/** @param ms since the epoch */
+/** Converts ms since the epoch to a Sync timestamp. */
 export function hundredthsOf(ms: number): number {
   return Math.floor(ms / 10);
 }

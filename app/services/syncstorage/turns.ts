@@ -1,21 +1,32 @@
-/** Runs each user's work one request at a time, and pauses long work so that other users are served. */
+/**
+ * A cooperative scheduler for the Sync storage service. Each user's tasks run one at a time. A task is a generator, and
+ * a long task is paused between its steps so that other users are served.
+ */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import type { Steps } from './store/steps.ts';
 
-/** Work pauses after the step in which it has run this long. */
+/** The time slice. Once a task has run this long, it pauses at the end of the current step. */
 const SLICE_MS = 5;
-/** A timer, not `setImmediate`: another user's request needs several iterations of the event loop to be accepted, read and answered. */
+/**
+ * The minimum pause. `setImmediate` would be too short, because another user's request needs several event loop
+ * iterations to complete.
+ */
 const PAUSE_MS = 2;
-/** After a long step the pause is longer, so that a waiting request completes in it and does not wait for a step in each iteration. */
+/**
+ * Returns the pause length, which grows with the time worked. Another user's request can then finish within one pause,
+ * instead of waiting behind several long steps.
+ */
 const pauseAfter = (workedMs: number) => Math.max(PAUSE_MS, Math.min(20, workedMs / 4));
 
-/** Runs the steps after the user's earlier work has ended. The bound on requests in flight limits how much of it waits. */
+/**
+ * Runs a task after the user's earlier tasks have finished. The limit on in-flight requests bounds the queue length.
+ */
 export type TakeTurn = <Result>(uid: number, steps: Steps<Result>) => Promise<Result>;
 
 /** @param afterStep is called after each step */
 export function createTurns(afterStep: () => void): TakeTurn {
-  /** By user with work in progress: the functions that start the waiting work. */
+  /** For each user with a running task, the callbacks that start the user's queued tasks. */
   const queues = new Map<number, (() => void)[]>();
   const pass = (uid: number) => {
     const start = queues.get(uid)?.shift();
@@ -28,7 +39,7 @@ export function createTurns(afterStep: () => void): TakeTurn {
     else setImmediate(pass, uid);
   };
   const loop = createLoopShare();
-  /** @returns undefined if the user has no work in progress, so the caller can start immediately */
+  /** Returns a promise that resolves when the task may start, or undefined if the task can start immediately. */
   const enqueue = (uid: number) => {
     const queue = queues.get(uid);
     if (queue === undefined) return void queues.set(uid, []);
@@ -65,8 +76,9 @@ export function createTurns(afterStep: () => void): TakeTurn {
 }
 
 /**
- * Limits the work of all users in one iteration of the event loop. A closed connection frees its response only at the end of an
- * iteration, so dozens of users who each get a large page in the same one would hold them all at once.
+ * Limits the time that all users' tasks together spend in one event loop iteration. The response buffer of a closed
+ * connection is freed only at the end of an iteration. Without this limit, large responses for dozens of users could be
+ * in memory at once.
  */
 function createLoopShare() {
   const waiting: (() => void)[] = [];
@@ -82,7 +94,10 @@ function createLoopShare() {
   };
   return {
     isFull: () => spentMs >= SLICE_MS || waiting.length > 0,
-    /** Resolves for one caller per iteration, in order. The caller's `spend` schedules the next. */
+    /**
+     * Waits for a later iteration. One waiter is woken per iteration, in FIFO order. When that waiter calls `spend`,
+     * the next wake-up is scheduled.
+     */
     nextIteration: () => new Promise<void>((start) => waiting.push(start)),
     spend: (ms: number) => {
       spentMs += ms;

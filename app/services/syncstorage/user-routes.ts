@@ -1,6 +1,6 @@
 /**
- * The request pipeline for user routes: authenticate, apply the in-flight limits, read the body, and run the handler on
- * the user's queue.
+ * The request pipeline for the Sync storage API: authenticate, apply the in-flight limits, read the body, and run the
+ * handler on the user's queue.
  */
 
 import type { IncomingMessage } from 'node:http';
@@ -22,7 +22,10 @@ const UID = /^\d{1,10}$/;
 /** Firefox for iOS before version 20 crashes on lowercase response header names, which HTTP/2 always uses. */
 const CRASHING_CLIENT = /^Firefox-iOS-Sync\/(?:[1-9]|1\d)\./;
 const METHODS = ['GET', 'PUT', 'POST', 'DELETE', 'PATCH', 'OPTIONS'] as const;
-/** A longer response is converted to bytes: Node would hold both the string and a copy until the client has read it. */
+/**
+ * Responses longer than this are converted to a Buffer. Node would otherwise keep both the string and an encoded copy
+ * until the client has read the response.
+ */
 const TEXT_CHARACTERS_MAX = 8192;
 const DISCONNECTED = badRequest('the client disconnected before the response');
 
@@ -36,7 +39,7 @@ declare module 'fastify' {
 export interface UserRouteOptions extends RouteOptions {
   /** Finds the uid of the user who signed a request. */
   readonly authenticate: (request: FastifyRequest) => Promise<number>;
-  /** The addresses of the node, the current one last. */
+  /** This node's former URLs, followed by its current URL. */
   readonly addresses: readonly string[];
   readonly connections: Connections;
   readonly boundGarbage: () => void;
@@ -54,7 +57,7 @@ export function registerUserRoutes(app: FastifyInstance, options: UserRouteOptio
         app.route({
           method: route.slice(0, route.indexOf(' ')),
           url,
-          // Before the body is read: a rejected request holds no memory.
+          // Authenticate before reading the body, so that a rejected request uses no memory.
           onRequest: (request) => identify(request, options),
           // Not async, because Fastify would then wait for each response to be sent.
           handler: (request, reply) => void serve(request, reply, handle).catch((error) => reply.send(error)),
@@ -83,14 +86,17 @@ function createServing({ authenticate, writer, connections, report, boundGarbage
   const admit = createAdmission();
   const takeTurn = createTurns(boundGarbage);
 
-  /** Takes a slot. `ended` resolves when the response or its connection is closed, or when the request is evicted or stalls. */
+  /**
+   * Admits a request and returns its in-flight slot. `ended` resolves when the response or connection closes, or when
+   * the request is evicted or times out.
+   */
   const begin = (request: FastifyRequest, { raw: response }: FastifyReply, uid: number) => {
     const { socket } = request.raw;
     const { promise: ended, resolve } = Promise.withResolvers<StorageRefused>();
     const abort = (refusal: StorageRefused) => {
       slot.release();
       resolve(refusal);
-      // An upload that is still arriving gets the error as its response.
+      // If no response has started, the body reader throws this error and the client receives it as the response.
       if (!response.headersSent) return;
       report({ request, reason: refusal.message });
       socket.destroy();
@@ -104,7 +110,7 @@ function createServing({ authenticate, writer, connections, report, boundGarbage
       resolve(DISCONNECTED);
     };
     response.on('close', close);
-    // A pipelined response that never got the socket has no event of its own.
+    // Also watch the socket, because a pipelined response that was never assigned the socket does not emit `close`.
     socket.on('close', close);
     response.on('timeout', () => {
       if (!slot.isWaiting()) return;
@@ -114,10 +120,11 @@ function createServing({ authenticate, writer, connections, report, boundGarbage
     return { slot, ended };
   };
 
-  // Declared once: V8 gives each generator function that it creates a prototype and a hidden class of its own.
+  // Declared outside the request handler, because V8 allocates a new prototype and hidden class for every generator
+  // function.
   function* inOrder<Result>({ raw }: FastifyRequest, user: UserRequest, work: () => Steps<Result>): Steps<Result> {
     if (user.slot.isReleased() || raw.socket.destroyed) throw DISCONNECTED;
-    // A commit that a crash or a full disk interrupted.
+    // First finish any batch commit that a crash or a full disk interrupted.
     yield* writer.finish(user.uid);
     return yield* work();
   }
@@ -135,7 +142,7 @@ function createServing({ authenticate, writer, connections, report, boundGarbage
         if (slot.hasSiblings()) paceBody(raw);
         else raw.on('data', boundGarbage);
         request.body = await readBody(raw, { slot, ended });
-        // Again for the payload hash, and for a revocation during the upload.
+        // Authenticate again, to verify the payload hash and to detect a revocation during the upload.
         await authenticate(request);
       }
       await admitted.inTurn(() => {
@@ -143,7 +150,8 @@ function createServing({ authenticate, writer, connections, report, boundGarbage
         return Symbol.iterator in result ? result : noSteps();
       });
     } finally {
-      // Not earlier: a request whose client has disconnected holds its body until it leaves the user's queue.
+      // Release the slot only after the handler is done. Even if the client disconnects, the body stays in memory while
+      // the request is queued.
       void ended.then(slot.release);
     }
   };
@@ -151,7 +159,10 @@ function createServing({ authenticate, writer, connections, report, boundGarbage
 
 function* noSteps(): Steps {}
 
-/** Counts a response toward the bounds until the client has read it. A stream counts its own parts. */
+/**
+ * Counts a response toward the memory limits until the client has read it. Streams are skipped, because they account
+ * for each chunk themselves.
+ */
 function holdResponse(
   { user }: FastifyRequest,
   _reply: FastifyReply,

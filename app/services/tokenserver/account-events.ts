@@ -1,4 +1,7 @@
-/** Consumes account events and revokes the credentials that they invalidate. */
+/**
+ * The token server's consumer of account events. It revokes a user's credentials after an account deletion or password
+ * change.
+ */
 
 import * as z from 'zod';
 import type { Log } from '../../platform/log.ts';

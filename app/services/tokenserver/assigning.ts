@@ -1,4 +1,7 @@
-/** Resolves a user's storage node. The common case is a single read, and any change goes through a dbwriter. */
+/**
+ * Resolves a user's Sync storage node for the token server. The common case is a single read. Any change is sent to a
+ * dbwriter, the service that writes to the store.
+ */
 
 import { decideUser, type UserClaims } from '../../domain/assignments/decide-user.ts';
 import type { Count } from '../../platform/metrics.ts';
@@ -41,8 +44,8 @@ export function createAssigner(options: AssigningOptions): (request: Request) =>
     try {
       return await assign(options, request);
     } catch (error) {
-      // The new generation can be recorded by a later request, so serve the user even if the global write is
-      // unavailable.
+      // A `raise` decision only updates the user's timestamps, which a later request can do. Serve the user even if
+      // that write is unavailable.
       if (decided.decision !== 'raise' || user === undefined || !(error instanceof StoreUnavailable)) throw error;
       return { ...user, ...decided.user, pattern };
     }

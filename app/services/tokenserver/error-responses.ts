@@ -38,7 +38,8 @@ export function sendError(
 
 function rejectionLogFields({ code, reason, cause }: TokenRefused, { routeOptions }: FastifyRequest) {
   const { statusCode, description } = TOKEN_ERRORS[code];
-  // Fastify's message about a malformed URL quotes it, and jose's may quote a field of a token.
+  // Keep client input out of the log. Fastify's error for a malformed URL contains the URL, so it is replaced. jose's
+  // errors may contain a token field, so they are truncated.
   const message = cause instanceof Error && routeOptions.url !== undefined ? cause.message : description;
   return { route: routeOptions.url, statusCode, code, reason: reason ?? message.slice(0, REASON_CHARACTERS_MAX) };
 }

@@ -1,4 +1,6 @@
-/** Entry point of the token server. */
+/**
+ * Entry point of the token server, which assigns Firefox Sync users to storage nodes and issues tokens for those nodes.
+ */
 
 import type { FastifyInstance } from 'fastify';
 import { Agent } from 'undici';

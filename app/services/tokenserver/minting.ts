@@ -1,4 +1,7 @@
-/** Signs tokens with each node's newest secret. The secrets are reloaded periodically, so rotation needs no restart. */
+/**
+ * Signs Sync tokens with each storage node's newest secret. The secrets are reloaded periodically, so rotation needs no
+ * restart.
+ */
 
 import { randomUUID } from 'node:crypto';
 import { signingSecretOf } from '../../domain/assignments/node-secrets.ts';
@@ -8,10 +11,14 @@ import { type TokenUser, tokenPayload } from '../../domain/assignments/token-pay
 import type { Log } from '../../platform/log.ts';
 import { TokenRefused } from './token-errors.ts';
 
-/** The normal reload interval, and the minimum interval when a node's secret is missing. */
+/** How often the secrets are reloaded in the background. */
 const FRESH_MS = 30_000;
+/** The minimum interval between reloads that are triggered by a node without a secret. */
 const MISSING_FRESH_MS = 1000;
-/** After an idle period, nodes may no longer accept the cached secrets, so the next request waits for a reload. */
+/**
+ * If the cache is older than this, for example after an idle period, requests wait for a reload. Storage nodes may no
+ * longer accept such old secrets.
+ */
 const STALE_MS = 60_000;
 /** Three bytes in hex, as in tokenlib. Taken from a UUID, because `randomUUID` uses cached entropy. */
 const SALT_CHARACTERS = 6;

@@ -20,7 +20,10 @@ export interface GrantedAccess {
 }
 
 export interface AccessTokens {
-  /** @returns undefined if the token is invalid or expired, or its session is no longer valid */
+  /**
+   * Verifies an access token.
+   * @returns undefined if the token is invalid or expired, or its session is no longer valid
+   */
   granted(token: string, requester: Requester): Promise<GrantedAccess | undefined>;
   /** Verifies the access token in a request's Authorization header. @throws ServiceError with errno 110 */
   ofRequest(request: Requester & { readonly authorization: string | undefined }): Promise<GrantedAccess>;

@@ -1,4 +1,7 @@
-/** On a box, `/__heartbeat__` also reports the other services and the data folder: it is the one URL that an operator monitors. */
+/**
+ * Extends `/__heartbeat__` on a box (the single-host deployment) to cover the other services and the data directory, so
+ * that an operator needs to monitor only one URL. The results come from the box's supervisor process.
+ */
 
 import { connect } from 'node:net';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
@@ -7,9 +10,9 @@ import { cachedCall } from '../../platform/bounded-calls.ts';
 import type { Log } from '../../platform/log.ts';
 import { errorBody } from './error-responses.ts';
 
-/** All callers within this time share one request to the box. */
+/** How long a result is cached. */
 const CACHE_MS = 1000;
-/** Longer than the box's own timeout for a check. */
+/** The request timeout, which is longer than the supervisor's timeout for a check. */
 const WAIT_MS_MAX = 4500;
 const RETRY_AFTER_SECONDS = 30;
 
@@ -17,8 +20,9 @@ const RETRY_AFTER_SECONDS = 30;
 export type BoxHealth = () => Promise<readonly string[]>;
 
 interface BoxHealthOptions {
-  /** Where the box's own process serves its checks. */
+  /** The URL of the supervisor's health endpoint. */
   readonly url: string;
+  /** The Unix socket of the stretcher, the password hashing process. */
   readonly stretcherSocket: string;
   readonly now: () => number;
 }
@@ -43,7 +47,10 @@ function accepts(socketPath: string): Promise<boolean> {
   });
 }
 
-/** Adds the box's checks to the heartbeat routes that are registered afterwards. With `?self`, a heartbeat checks the webhead alone. */
+/**
+ * Adds the box's checks to all heartbeat routes that are registered after this call. `?self` skips these checks, so
+ * that only this service is tested.
+ */
 export function addBoxHealth(app: FastifyInstance, { health, log }: { health: BoxHealth; log: Log }): void {
   const check = async (request: FastifyRequest, reply: FastifyReply) => {
     const failing = request.url.endsWith('?self') ? [] : await health();

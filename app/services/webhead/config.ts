@@ -1,4 +1,4 @@
-/** The webhead's configuration schema. */
+/** The configuration schema of the webhead, the public HTTP service for the accounts API and web pages. */
 
 import * as z from 'zod';
 import type { VerifierVersion } from '../../domain/accounts/verifier.ts';

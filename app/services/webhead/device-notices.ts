@@ -10,8 +10,8 @@ import type { WebheadService } from './service.ts';
 const HOUR_SECONDS = 3600;
 
 /**
- * How long the push service holds a notification for an offline device. Devices discover new devices by themselves
- * later.
+ * How long the push service holds a notification for an offline device. `device_connected` is not held, because clients
+ * discover new devices on their own.
  */
 const TTL_SECONDS = {
   device_connected: 0,

@@ -29,7 +29,7 @@ export function registerDiscovery(
 
 /**
  * The configuration that Firefox reads. Clients append the API version to each URL. Mobile clients refuse to sign in
- * unless every value is a string, so without a token server they get a placeholder URL instead of another service's.
+ * unless every value is a string, so a deployment without a token server advertises a placeholder URL.
  */
 function clientConfiguration(publicUrl: string, tokensUrl: string | undefined) {
   return {

@@ -67,7 +67,10 @@ export function sendError(
   return reply.code(error.statusCode).header('content-type', 'application/json; charset=utf-8').send(errorBody(error));
 }
 
-/** The POST routes of the API log every response themselves, with its errno. */
+/**
+ * Whether the route logs its own responses, as the API's POST routes do. Only routes from `defineRoute` set
+ * `ignoresBody`.
+ */
 function hasOwnLogLine({ method, routeOptions }: FastifyRequest): boolean {
   return method === 'POST' && routeOptions.config?.ignoresBody !== undefined;
 }

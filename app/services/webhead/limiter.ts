@@ -1,6 +1,6 @@
 /**
- * The webhead's rate limit client. It checks limits with the dbwriter, caches only blocks, and fails open if the
- * dbwriter is unavailable.
+ * The rate limit client for the accounts API. The counters are managed by the dbwriter service. This client caches only
+ * blocks, and fails open if the dbwriter is unavailable.
  */
 
 import { LRUCache } from 'lru-cache';
@@ -25,7 +25,10 @@ interface LimitedRequest {
 export interface Limiter {
   /** Resolves if the request is allowed. @throws ServiceError with errno 114 and retryAfter */
   check(request: LimitedRequest): Promise<void>;
-  /** Maps a client address to its site. Returns undefined if the address is exempt or limits are disabled. */
+  /**
+   * Maps a client's IP address to its site (the IPv4 address or IPv6 /48). Returns undefined if the IP address is
+   * exempt or limits are disabled.
+   */
   readonly siteOf: SiteOf;
 }
 
@@ -38,7 +41,7 @@ export function createLimiter({
 }: {
   writer: Pick<AccountWriter, 'checkLimit'>;
   enabled: boolean;
-  /** Client addresses and CIDR ranges to which the per-address limits do not apply. */
+  /** IP addresses and CIDR ranges that are exempt from the per-IP limits. */
   exempt?: readonly string[];
   now: () => number;
   log: Log;

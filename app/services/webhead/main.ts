@@ -1,4 +1,7 @@
-/** Entry point of the webhead, for both the cluster primary and its workers. */
+/**
+ * Entry point of the webhead, the public HTTP service for the accounts API and web pages. Runs as both the Node cluster
+ * primary and its workers.
+ */
 
 import cluster from 'node:cluster';
 import { fileURLToPath } from 'node:url';

@@ -10,13 +10,16 @@ import type { WebheadService } from './service.ts';
 import { type PasswordToStretch, TooManyHashes } from './stretcher/client.ts';
 
 const SALT_BYTES = 32;
-/** About as long as a site's share of the queue takes to drain. */
+/**
+ * The Retry-After for a client whose network has too many password hashes queued. Draining those hashes takes about
+ * this long.
+ */
 const TOO_MANY_HASHES_SECONDS = 10;
 
 interface PasswordCredentials {
   readonly email: string;
   readonly authPW: string;
-  /** The address as the user typed it, if the client sends it. Must belong to the same account. */
+  /** The email address as the user typed it, if the client sends it. Must belong to the same account as `email`. */
   readonly typedEmail?: string | undefined;
   readonly signal: AbortSignal;
   readonly requester: Requester;
@@ -34,7 +37,7 @@ type PasswordRefusal =
 type Attempt<Result extends { outcome: string }> = (
   evidence: {
     uid: string;
-    /** The normalized address, which is the account's primary key. */
+    /** The normalized email address, which is the account's primary key. */
     email: string;
     typedEmail: string;
     password: StretchedPassword;
@@ -43,8 +46,8 @@ type Attempt<Result extends { outcome: string }> = (
 ) => Promise<Result | PasswordRefusal>;
 
 /**
- * Errors that `withPassword` can throw on any route. Routes that limit guesses or accept a second address declare those
- * errors separately.
+ * Errors that `withPassword` can throw on any route. Routes declare the errors for rate limits and for `typedEmail`
+ * separately.
  */
 export const PASSWORD_ERRORS = [
   'UNKNOWN_ACCOUNT',
@@ -68,8 +71,8 @@ export async function withPassword<Result extends { outcome: string }>(
   const account = await findAccount(service, claim);
   const { uid, normalizedEmail: email } = account;
   let { authSalt, verifierVersion }: HashParameters = account;
-  // The salt can change during hashing, so retry once. Take the new salt from the rejection, because a stale replica
-  // would return the old one.
+  // `password-moved` means that the salt changed during hashing, so retry once. Take the new salt from the rejection,
+  // because a stale replica would return the old salt.
   for (const last of [false, true]) {
     refuseForcedReset(authSalt, account);
     const password = await stretch(service, { authPW, authSalt, verifierVersion, signal, requester });
@@ -86,7 +89,8 @@ async function findAccount(
   { email, typedEmail = email, requester }: PasswordCredentials,
 ): Promise<AccountRecord> {
   const isSame = normalizeEmail(typedEmail) === normalizeEmail(email);
-  // A client that follows a spelling hint still means the account of the address that the user typed.
+  // On a retry, `email` may be a spelling that the server suggested. Look up the account by the address that the user
+  // typed.
   const account = await findAccountByAddress(reader, isSame ? typedEmail : email, requester);
   if (account === undefined) throw serviceError('UNKNOWN_ACCOUNT', { extras: { email } });
   if (!isSame) throw serviceError('LOGIN_WITH_OTHER_EMAIL');

@@ -1,6 +1,6 @@
 /**
- * The webhead's cluster primary. It owns the port and supervises the workers and the password hashing process, but
- * serves no requests.
+ * The Node cluster primary of the webhead (the public HTTP service). It owns the port and supervises the workers and
+ * the password hashing process (the "stretcher"), but serves no requests.
  */
 
 import type { RunningService, ServiceContext } from '../../platform/lifecycle.ts';

@@ -11,7 +11,10 @@ import type { DeviceRecord } from '../../storage/records.ts';
 const IN_FLIGHT_MAX = 512;
 /** A per-account limit, so that devices with unresponsive push endpoints cannot block other accounts. */
 const ACCOUNT_IN_FLIGHT_MAX = 64;
-/** Applies once half of all slots are taken, so that a few busy accounts cannot take the other half. */
+/**
+ * The per-account limit once the total reaches half of `IN_FLIGHT_MAX`. It keeps a few busy accounts from using all
+ * remaining capacity.
+ */
 const ACCOUNT_IN_FLIGHT_WHEN_BUSY_MAX = 4;
 /** Concurrent requests per account, because all accounts share a small connection pool. Further messages are queued. */
 const ACCOUNT_SENDING_MAX = 2;

@@ -1,5 +1,6 @@
 /**
- * Declarative route definitions. Validation, handler types and the OpenAPI document all derive from a route's schemas.
+ * Declarative route definitions for the accounts API. Validation, handler types and the OpenAPI document all derive
+ * from a route's schemas.
  */
 
 import { createHash } from 'node:crypto';
@@ -43,7 +44,9 @@ interface RouteRequest<Body, Query, Authentication extends RouteAuthentication> 
   readonly query: Query;
   /** The request's authenticated token and its account. */
   readonly live: ByAuthentication[Authentication];
-  /** The client's credential, forwarded so that dbwriters can verify it without trusting the webhead. */
+  /**
+   * The client's credential. It is forwarded with each write, so that the dbwriter service can verify it independently.
+   */
   readonly proof: HawkProof;
   readonly context: RequestContext;
   readonly headers: IncomingHttpHeaders;

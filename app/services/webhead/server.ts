@@ -1,4 +1,4 @@
-/** Assembles the webhead's public HTTP server. */
+/** Assembles the HTTP server of the webhead, which serves the public accounts API and web pages. */
 
 import type { FastifyInstance } from 'fastify';
 import { serviceError } from '../../domain/accounts/service-errors.ts';
@@ -28,7 +28,7 @@ interface WebheadServerOptions {
   readonly hawkSkewSeconds: number | undefined;
   readonly drainMs: number;
   readonly tls?: HttpServerOptions['tls'];
-  /** Set only in a box. Elsewhere each service has its own health check. */
+  /** Set only on a box (the single-host deployment). In other deployments, each service has a separate health check. */
   readonly boxHealth?: BoxHealth | undefined;
   /** Registers the pages, one of which is at the root. */
   readonly registerPages: (app: FastifyInstance) => void;

@@ -1,4 +1,4 @@
-/** The dependencies of a webhead's routes. */
+/** The dependencies of the routes in the webhead, the public HTTP service. */
 
 import type { VerifierVersion } from '../../domain/accounts/verifier.ts';
 import type { OAuthClients } from '../../domain/oauth/clients.ts';
@@ -16,9 +16,11 @@ export interface WebheadService {
   readonly reader: AccountReader;
   readonly writer: AccountWriter;
   readonly keysigner: KeysignerClient;
+  /** The client for the password hashing process. */
   readonly stretcher: Stretcher;
   readonly limiter: Limiter;
   readonly push: Push;
+  /** Updates each session's last access time. */
   readonly toucher: SessionToucher;
   readonly publicUrl: string;
   /** The token server's public URL, if there is one. */

@@ -8,7 +8,10 @@ import type { AccountRecord, SessionRecord } from '../../storage/records.ts';
 
 const MAX_CONCURRENT_WRITES = 32;
 const CACHE_SIZE = 10_000;
-/** The last Sync time is normally saved with the access time. It triggers a separate write only at this interval. */
+/**
+ * The minimum interval between writes that are needed only for the last Sync time. That time is normally saved together
+ * with the access time.
+ */
 const SYNC_AFTER_MS = 86_400_000;
 
 export interface SessionToucher {

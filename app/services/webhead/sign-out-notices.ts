@@ -1,11 +1,17 @@
-/** Notifies an account's devices of the devices that a sign-out removed. One sign-out can remove several. */
+/**
+ * Sends `device_disconnected` push notifications after a sign-out. One sign-out can remove several devices, so the
+ * device list is compared before and after.
+ */
 
 import type { LiveToken } from '../../storage/live-tokens.ts';
 import type { DeviceRecord, SessionRecord } from '../../storage/records.ts';
 import { devicesToNotify, liveDevices, notifyDisconnected } from './device-notices.ts';
 import type { WebheadService } from './service.ts';
 
-/** Limits the removals that are broadcast, since each is a push to every device. A removed device is always notified of its own removal. */
+/**
+ * The maximum number of removals that are broadcast, because each broadcast is a push to every remaining device. A
+ * removed device is always notified of its own removal.
+ */
 const ANNOUNCED_MAX = 5;
 
 /** Runs a sign-out, and then sends the notices in the background. */

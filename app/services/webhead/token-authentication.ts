@@ -16,7 +16,10 @@ import { type LiveToken, liveDeviceToken, liveOneTimeToken, liveSession } from '
 import type { AccountReader, Requester } from '../../storage/ports.ts';
 import type { OneTimeTokenRecord, SessionRecord } from '../../storage/records.ts';
 
-/** 20 years. Many clients have wrong clocks, and servers for this protocol have always accepted them. */
+/**
+ * The clock skew allowed by default: 20 years. Many clients have wrong clocks, and servers for this protocol have
+ * always accepted them.
+ */
 const SKEW_SECONDS_LENIENT = 20 * 365 * 86_400;
 const NONCES_MAX = 100_000;
 /** The longest path and query that a dbwriter accepts in a forwarded credential. */
@@ -34,7 +37,7 @@ interface ClientRequest {
 
 export interface Authenticated<Token> {
   readonly live: LiveToken<Token>;
-  /** The credential to forward to dbwriters. */
+  /** The credential to forward to the dbwriter, the service that performs writes and verifies the credential again. */
   readonly proof: HawkProof;
 }
 

@@ -63,7 +63,7 @@ export const unsupported = <const Name extends string>(...names: readonly Name[]
 /** The fields of key stretching v2, which uses a separate salt and wraps kB twice. */
 export const KEY_STRETCHING_V2_FIELDS = ['authPWVersion2', 'wrapKbVersion2', 'clientSalt'] as const;
 
-/** Milliseconds; old clients send them as text. */
+/** A duration in ms. Old clients send it as a string. */
 export const duration = (max: number) =>
   z.union([
     z.int().min(0).max(max),

@@ -1,4 +1,4 @@
-/** Starts a webhead worker process, which serves the requests. */
+/** Starts a worker process of the webhead, the public HTTP service for the accounts API and web pages. */
 
 import { randomBytes } from 'node:crypto';
 import { allClients } from '../../domain/oauth/clients.ts';
@@ -26,8 +26,8 @@ import { connectStretcher } from './stretcher/client.ts';
 /** Connections per worker to each backend service. More concurrent requests would only queue there. */
 const CONNECTIONS_MAX = 32;
 /**
- * Per kind of signature. Each request can batch eight signatures, and a keysigner accepts 256 at once across all
- * webheads.
+ * Keysigner connections for each kind of signature (certificates and access tokens). The number is low because one
+ * request can carry eight signatures, and a keysigner accepts only 256 concurrent signatures in total.
  */
 const KEYSIGNER_CONNECTIONS_MAX = 8;
 const PUSH_CONNECTIONS_MAX = 4;

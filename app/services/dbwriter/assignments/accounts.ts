@@ -1,4 +1,7 @@
-/** Looks up the account of a token server user, since account events do not reach users who have no record yet. */
+/**
+ * Looks up the account behind a token server user. Account events update only users who already have a record, so a
+ * deletion or password change before the user's first sync can be detected only by this lookup.
+ */
 
 import { parseAccountUser } from '../../../domain/assignments/account-users.ts';
 import type { AccountStore } from '../../../storage/ports.ts';

@@ -1,6 +1,6 @@
 /**
- * Commands for token servers. Assignment uses optimistic concurrency: read the user from all regions, write
- * conditionally, and retry on conflict.
+ * The dbwriter commands that token servers call to assign Sync users to storage nodes. Assignment uses optimistic
+ * concurrency: read the user from all regions, write conditionally, and retry on conflict.
  */
 
 import { decideUser, type UserClaims } from '../../../domain/assignments/decide-user.ts';
@@ -52,7 +52,7 @@ export async function retryOnConflict<Value>(decide: () => Promise<Value | undef
   throw new StoreUnavailable(`a user changed ${MAX_ATTEMPTS} times while a node was being assigned: try again`);
 }
 
-/** Returns undefined on a write conflict. */
+/** Makes one attempt to accept, update or assign the user. Returns undefined on a write conflict. */
 async function assignOnce(
   store: AssignmentStore,
   input: AssignInput,
@@ -75,7 +75,10 @@ async function assignOnce(
   return raised === 'raised' ? settledOutcome(pattern, { ...seen, ...decided.user }) : undefined;
 }
 
-/** A credential without a generation cannot be checked against password changes. */
+/**
+ * Whether an account deletion or password change has revoked the credential. Generation 0 means unknown, so it skips
+ * the password check.
+ */
 function isRevoked(account: AccountState, { generation }: UserClaims): boolean {
   if (account.state !== 'live') return account.state === 'deleted';
   return generation > 0n && generation < BigInt(account.generation);
@@ -84,11 +87,12 @@ function isRevoked(account: AccountState, { generation }: UserClaims): boolean {
 interface NewUid {
   readonly user: ServiceUser;
   readonly pattern: string;
+  /** The user's record as it was read. The write succeeds only if the record is unchanged. */
   readonly seen: Assignment | undefined;
   readonly claims: UserClaims;
 }
 
-/** Returns undefined on a write conflict. */
+/** Gives the user a new uid on a storage node. Returns undefined on a write conflict. */
 async function assignUid(
   store: AssignmentStore,
   { user, pattern, seen, claims }: NewUid,

@@ -1,4 +1,4 @@
-/** Operator commands that manage storage nodes and their user assignments. */
+/** The dbwriter commands that operators call to manage Sync storage nodes and their user assignments. */
 
 import { RETIRED_GENERATION } from '../../../domain/assignments/decide-user.ts';
 import { findAccountByAddress } from '../../../storage/account-lookup.ts';
@@ -11,7 +11,10 @@ import { switchUser } from './switch-user.ts';
 
 /** Maximum clock skew between dbwriters. Added to the revocation time so that it also covers concurrent assignments. */
 const CLOCK_SKEW_MS = 5000;
-/** Operators send one request at a time, so they can share one requester identity. */
+/**
+ * The store limits cross-region reads per client. Operators send one request at a time, so they can all count as one
+ * client.
+ */
 const REQUESTER = { clientAddress: 'operators' };
 const NO_CLAIMS = { generation: 0n, keysChangedAt: 0n, clientState: '' };
 
@@ -70,12 +73,14 @@ export function createNodeCommands({
         const claims = { generation, keysChangedAt, clientState };
         const pinned = await store.assignUser(user, { seen, claims, node });
         if (pinned.outcome === 'assigned') return { outcome: 'pinned', uid: pinned.user.uid };
+        // `moved` is a write conflict. Returning undefined triggers a retry.
         return pinned.outcome === 'moved' ? undefined : { outcome: 'unknown-node' };
       }),
     unassignUser: async (user) => ({ outcome: await store.unassignUser(user) }),
     retireUser: async ({ email }) => ({ outcome: await forWholeAccount(store).retireUser(email) }),
     switchUser: (input) => switchUser(store, input),
 
+    // Lists the data that remains on storage nodes under replaced uids.
     listLeftData: async ({ service, ...part }) => {
       const data = await store.leftData(service, part);
       const shown = data.map(({ generation, keysChangedAt, ...rest }) => ({

@@ -1,6 +1,9 @@
 /**
- * Reports replaced uids to the built-in storage service, so that an account cannot gain disk space by getting a new uid. Uploads to those uids are
- * rejected and their data is deleted. A live account's most recently replaced data set is retained until `picl-idp purge` runs.
+ * A dbwriter background task that cleans up after a Sync user gets a new uid, so that new uids do not give an account
+ * more disk space.
+ * The store lists each replaced uid as a `LeftData` entry. For each entry, the sweeper has the built-in storage service
+ * reject uploads to the uid and delete its data. One exception applies: while the account exists, the data of its most
+ * recently replaced uid is retained until `picl-idp purge` runs.
  */
 
 import { SYNC_SERVICE } from '../../../domain/assignments/services.ts';
@@ -12,17 +15,26 @@ import type { AccountLookup } from './accounts.ts';
 
 const EVERY_MS = 5000;
 const ROWS_AT_ONCE = 100;
-/** Entries are ordered by when their write started, so recent entries can appear out of order and must be re-read. */
+/**
+ * Entries younger than this are re-read on every sweep. Entries are sorted by the start time of their write, so recent
+ * entries can appear out of order.
+ */
 const SETTLED_MS = 60_000;
-/** A command waits this long for its sweep, which then continues in the background. Webheads wait 1,700 ms for a command. */
+/**
+ * How long a command waits for its sweep. After that, the sweep continues in the background. The command's caller times
+ * out after 1,700 ms.
+ */
 const WAIT_MS_MAX = 500;
-/** A shorter outage is a restart of the storage service, and is not logged. */
+/**
+ * Failures are logged only after they have lasted this long, so that a restart of the storage service causes no
+ * warning.
+ */
 const OUTAGE_MS = 30_000;
 
 export interface Sweeper {
   /** Sweeps now. Never rejects: failures are retried in the background. */
   sweep(): Promise<void>;
-  /** Wraps a command, so that a sweep follows it. */
+  /** Wraps a command so that a sweep runs after the command completes. */
   after<Input, Outcome>(command: (input: Input) => Promise<Outcome>): (input: Input) => Promise<Outcome>;
   stop(): Promise<void>;
 }
@@ -39,7 +51,10 @@ interface SweeperOptions {
   readonly log: Log;
 }
 
-/** Progress is kept in memory only. Every step is idempotent, so a restart begins again with the oldest entry that is not purged yet. */
+/**
+ * Starts the sweeper. Progress is kept only in memory, so a restart begins at the oldest unpurged entry. This is safe
+ * because every step is idempotent.
+ */
 export function startSweeper(options: SweeperOptions): Sweeper {
   const { storage, node, now, log } = options;
   if (storage === undefined || node === undefined)
@@ -60,7 +75,7 @@ export function startSweeper(options: SweeperOptions): Sweeper {
         log.warn({ err }, 'the storage service cannot be told of replaced and deleted users; retrying');
     }
   };
-  // A sweep that has begun may miss the caller's change, so callers share the next one.
+  // A running sweep may miss the caller's change, so queue another sweep. Concurrent callers share the queued sweep.
   const enqueue = () => {
     queued ??= running.then(run);
     running = queued;
@@ -90,11 +105,11 @@ interface SweepOptions extends SweeperOptions {
 }
 
 function createSweep({ store, accountOf, storage, node, now, signal }: SweepOptions): () => Promise<void> {
-  /** The entries up to this cursor are done. */
+  /** All entries up to this cursor have been processed. */
   let settled: string | undefined;
-  /** The uids of later entries that are done. */
+  /** The uids of processed entries that come after the cursor. */
   const done = new Set<number>();
-  /** The uid whose data is retained until the purge, at most one per user. */
+  /** Each user's most recently replaced uid, whose data is retained until the purge. */
   const lastLeft = new Map<string, number>();
 
   const handle = async ({ email, uid, node: leftNode }: LeftData) => {
@@ -125,7 +140,8 @@ function createSweep({ store, accountOf, storage, node, now, signal }: SweepOpti
       done.delete(left.uid);
       settled = left.cursor;
     }
-    // A store may date an entry a few seconds ahead of the clock.
+    // Process recent entries without advancing the cursor. The cutoff is in the future, because an entry's timestamp
+    // can be a few seconds ahead of this clock.
     for await (const left of leftBefore(now() + SETTLED_MS)) await handle(left);
   };
 }

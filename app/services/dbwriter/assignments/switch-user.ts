@@ -1,4 +1,7 @@
-/** Swaps a user's active Sync data set with one that was retained during a server migration. */
+/**
+ * An operator command that swaps a user's active Sync data with a "kept" data set, which was retained during a server
+ * migration.
+ */
 
 import { keptUser, parseAccountUser } from '../../../domain/assignments/account-users.ts';
 import { RETIRED_GENERATION } from '../../../domain/assignments/decide-user.ts';
@@ -21,11 +24,13 @@ export async function switchUser(
   const [current, kept] = [await find(email), await find(keptAddress)];
   if (current?.generation === RETIRED_GENERATION) return { outcome: 'retired-user' };
   if (kept === undefined || !isLive(kept)) return { outcome: 'no-kept-data' };
-  // The next sign-in would replace such a set, and the purge would delete it.
+  // Reject data that is encrypted with an old key. The next sign-in would replace the data set, and the next purge
+  // would delete it.
   if (hasOlderKeys(kept, account)) return { outcome: 'older-keys' };
-  // Password changes are not applied to retained sets.
+  // Password changes are not applied to kept data sets, so apply the account's current generation now.
   await store.endOlderCredentials(keptAddress, { generation: account.generation });
-  // Swap through the next free slot, so that the data can still be found after an interruption.
+  // Use the next unused set number as the temporary name, so that the data can still be found if the swap is
+  // interrupted.
   let free = set + 1;
   while ((await find(keptUser(email, free))) !== undefined) free += 1;
   await store.renameUsers(service, [

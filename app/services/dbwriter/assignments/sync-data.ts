@@ -11,8 +11,8 @@ export interface SyncData {
   /** Returns bytes per collection, or undefined if any of the data is on an external storage node. */
   measure(uid: string): Promise<Readonly<Record<string, number>> | undefined>;
   /**
-   * Deletes all of the account's data. @returns false, without deleting anything, if any of it is on an external
-   * storage node
+   * Deletes all of the account's data.
+   * @returns false if any data is on an external storage node. Nothing is deleted in that case.
    */
   delete(uid: string): Promise<boolean>;
 }

@@ -1,4 +1,4 @@
-/** Builds the account events that are published to attached services. */
+/** Builds the account events that the dbwriter publishes to other services, such as the token server. */
 
 import type { AccountEvent, AccountRecord } from '../../../storage/records.ts';
 

@@ -1,4 +1,9 @@
-/** Commands that create and delete accounts. */
+/**
+ * The dbwriter commands that create and delete accounts.
+ * A sign-up can replace an unverified account with the same email address. If the passwords differ, either sign-up may
+ * be an attacker's, so the new account is marked "contested". Verifying a contested account requires its password as
+ * well as the emailed code.
+ */
 
 import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
 import { nextGeneration } from '../../../domain/accounts/generation.ts';
@@ -72,7 +77,8 @@ export function createAccountLifecycle(
     destroyAccount: async (input) => {
       const proven = await authenticatePassword(context, input);
       if (proven.outcome !== 'right') return proven;
-      // Otherwise an attacker could delete the account and sign up again, with a code that verifies it without the password.
+      // A contested account cannot be deleted. Otherwise an attacker could clear the mark by deleting the account and
+      // signing up again.
       if (isContested(proven.account)) return { outcome: 'contested' };
       const at = now();
       const deleted = await store.deleteAccount(proven.account, {
@@ -86,10 +92,10 @@ export function createAccountLifecycle(
 }
 
 /**
- * Creates an account for the email address. Returns undefined if another account owns it.
- * For an address with a single encoding there is no cross-region read first, because the claim is a global conditional
- * write. If the claim fails, the owner is read from all regions: it may be a replaceable unverified account that has
- * not replicated here yet.
+ * Creates an account for the email address. Returns undefined if another account owns the address.
+ * The insert is a cross-region conditional write, so a local read is enough beforehand unless the address is
+ * internationalized. If the insert fails, the owner is read from all regions. The owner may be a replaceable unverified
+ * account that has not replicated to this region yet.
  */
 async function claimAddress(context: CommandContext, input: CommandInput<'createAccount'>) {
   const { store, now } = context;
@@ -113,8 +119,9 @@ async function claimAddress(context: CommandContext, input: CommandInput<'create
 }
 
 /**
- * Decides whether a sign-up may replace an unverified account, and whether the new account is contested. The verification emails of both look the
- * same, so the new code alone is safe only if the password is unchanged.
+ * Decides whether a sign-up may replace an unverified account, and whether the new account is contested. The user
+ * cannot tell the two accounts' verification emails apart, so the emailed code is sufficient only if both accounts have
+ * the same password.
  */
 async function checkReplacement(
   context: CommandContext,
@@ -123,7 +130,8 @@ async function checkReplacement(
 ): Promise<'same-password' | 'contested' | 'blocked'> {
   const counted = await context.limits.countReplacement(email);
   if (counted === 'blocked') return 'blocked';
-  // The owner's next sign-up will be blocked, and so cannot contest this one.
+  // This is the last replacement that the rate limit allows. The mailbox owner could not replace this account in turn,
+  // so treat it as contested.
   if (counted === 'last') return 'contested';
   const sealed = await sealedAccount(context, replaced, request);
   if (sealed === undefined || isContested(sealed)) return 'contested';
@@ -160,7 +168,7 @@ function newAccount(
   const { code, sealed } = makeCode(`email-code:${uid}`, context);
   const account = {
     uid,
-    // Reuse the replaced account's key, so that two concurrent sign-ups contend for the same row.
+    // Reuse the replaced account's primary key, so that two concurrent sign-ups contend for the same row.
     normalizedEmail: replaced?.normalizedEmail ?? normalizeEmail(email),
     email,
     verified: preVerified,

@@ -17,11 +17,14 @@ import { type CommandContext, CommandRefused, tryPostMail } from './context.ts';
 import { rememberSpelling, spellingToTry } from './spellings.ts';
 
 export interface AccountSecrets {
-  /** 32 bytes. Never changes. */
+  /** The account's recoverable encryption key, 32 bytes. Never changes. */
   readonly kA: Buffer;
-  /** 32 bytes: wrapKb XOR the wrapping key derived from the password hash. */
+  /**
+   * The Sync encryption key kB, wrapped by the client and again by the server: wrapKb XOR a key derived from the
+   * password hash. 32 bytes.
+   */
   readonly wrapWrapKb: Buffer;
-  /** 32 bytes */
+  /** The password verifier, 32 bytes. */
   readonly verifyHash: Buffer;
 }
 
@@ -96,8 +99,8 @@ export function checkPassword(
   keyring: SealingKeyring,
 ): PasswordChecked {
   const { authSalt, verifierVersion } = account;
-  // After a forced reset the old verifier is still stored with the keys. Never compare it, because the caller can send
-  // any salt.
+  // A forced reset replaces the salt but leaves the old verifier in the encrypted secrets. Check for it explicitly,
+  // because a caller could send the placeholder salt with the old hash.
   const mustReset = authSalt === FORCED_RESET_SALT;
   if (mustReset || password.authSalt !== authSalt || password.verifierVersion !== verifierVersion) {
     return { outcome: 'password-moved', authSalt, verifierVersion };
@@ -109,7 +112,7 @@ export function checkPassword(
 
 type PasswordAttempt = {
   readonly uid: Hex;
-  /** The normalized address, which is the account's primary key. */
+  /** The normalized email address, which is the account's primary key. */
   readonly email: string;
   readonly typedEmail?: string | undefined;
   readonly password: StretchedPassword;
@@ -141,7 +144,8 @@ async function checkPasswordEverywhere(context: CommandContext, attempt: Passwor
   const { uid, email, request } = attempt;
   const local = await store.sealedAccountByEmail(email, request);
   const seen = await checkAgainstAccount(context, local, attempt);
-  // No cross-region read is needed: the store has already confirmed a missing row, and an unlock replicates quickly.
+  // These results need no cross-region read. The store has already checked other regions for a missing row, and an
+  // unlock replicates quickly.
   if (local === undefined || seen.outcome === 'right' || seen.outcome === 'locked') return seen;
   // The local row may be stale, holding a previous password or a previous account.
   const account = await store

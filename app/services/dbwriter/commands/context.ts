@@ -1,4 +1,7 @@
-/** The dependencies and helpers shared by all dbwriter commands. */
+/**
+ * The dependencies and helpers shared by all commands of the dbwriter, the only service that writes to the account
+ * store.
+ */
 
 import type { RandomBytes, SealingKeyring } from '../../../domain/accounts/sealing.ts';
 import type { Mail } from '../../../mail/mail.ts';
@@ -15,7 +18,7 @@ export interface CommandContext {
   readonly postMail: PostMail;
   /** Undefined unless the built-in Sync storage service is in use. */
   readonly syncData?: SyncData | undefined;
-  /** The webheads' public URL. The MAC of each client request covers its host and port. */
+  /** The public URL of the accounts API. The MAC of each client request covers this URL's host and port. */
   readonly publicUrl: string;
   /** Enables test-only features: pre-verified accounts, backdated sessions, the lock command and verifier version 0. */
   readonly development: boolean;
@@ -25,7 +28,7 @@ export interface CommandContext {
   readonly log: Log;
 }
 
-/** Input that a webhead should never send in this environment. Returned as 400, because a retry cannot succeed. */
+/** Thrown for input that is forbidden in this environment. The response is a 400, because a retry cannot succeed. */
 export class CommandRefused extends Error {
   override readonly name = 'CommandRefused';
   readonly statusCode = 400;

@@ -1,4 +1,7 @@
-/** Limits an account's sessions and refresh tokens so that all can be listed. A new credential is never rejected: it evicts an old one. */
+/**
+ * Caps the number of credentials (sessions and refresh tokens) per account, so that the user can always list all of
+ * them. At the cap, an old credential is evicted. A new credential is never rejected.
+ */
 
 import { holderOf, holdersOf } from '../../../domain/oauth/holders.ts';
 import { liveCredential } from '../../../storage/live-tokens.ts';
@@ -7,9 +10,12 @@ import type { AccountRecord, SessionRecord } from '../../../storage/records.ts';
 import type { CommandContext } from './context.ts';
 import { revoke } from './sign-out.ts';
 
-/** Credentials that descend from one sign-in with the password. A stolen session can take no more of the account's list than this. */
+/**
+ * The maximum number of credentials that can descend from one password sign-in. It prevents a stolen session from
+ * filling the account's quota.
+ */
 const PER_SIGN_IN_MAX = 100;
-/** Expired credentials that one request removes from the list. */
+/** The maximum number of expired credentials that one request cleans up. */
 const EXPIRED_PER_REQUEST_MAX = 16;
 
 /** Evicts credentials before a password sign-in. A failure is only logged, because it must not lock the user out. */
@@ -17,7 +23,8 @@ export async function makeRoomForSignIn(context: CommandContext, account: Accoun
   try {
     if ((await context.store.countSessions(account)) < CREDENTIALS_MAX) return;
     const live = await liveCredentials(context, account);
-    // Evict one more than is added, so that an account above the limit returns to it without losing many sessions at once.
+    // Evict at most two credentials per sign-in. An account that is over the limit then shrinks gradually, instead of
+    // losing many sessions at once.
     await evict(
       context,
       account,
@@ -35,7 +42,10 @@ interface Grant {
   readonly count: number;
 }
 
-/** Evicts credentials before a session issues new ones: first from the same sign-in, and from others only if the account is full. */
+/**
+ * Evicts credentials before a session issues `count` new credentials. Descendants of the same sign-in are evicted
+ * first. Other credentials are evicted only if the account is at its limit.
+ */
 export async function makeRoomForGrant(
   context: CommandContext,
   account: AccountRecord,
@@ -58,12 +68,16 @@ export async function makeRoomForGrant(
   await evict(context, account, [...own, ...others]);
 }
 
-/** The account's live credentials. Removes some expired ones, which would otherwise fill the list. */
+/**
+ * Returns the account's valid credentials. Also revokes a batch of expired credentials, because they count toward the
+ * limit.
+ */
 async function liveCredentials(context: CommandContext, account: AccountRecord): Promise<readonly SessionRecord[]> {
   const options = { now: context.now(), idleMsMax: context.sessionIdleMs };
   const listed = await context.store.sessionsOf(account);
   const isLive = (token: SessionRecord) => liveCredential({ token, account }, options) !== undefined;
-  // A newer generation is not expired: the password was set after this request read the account.
+  // Spare credentials with a newer generation. They come from a password change that happened after this request read
+  // the account.
   const expired = listed.filter((one) => !isLive(one) && one.generation <= account.generation);
   await revoke(context, expired.slice(0, EXPIRED_PER_REQUEST_MAX));
   return listed.filter(isLive);
@@ -71,14 +85,20 @@ async function liveCredentials(context: CommandContext, account: AccountRecord):
 
 const byLastUse = (a: SessionRecord, b: SessionRecord) => a.lastAccessAt - b.lastAccessAt;
 
-/** Eviction candidates in order. A device's credential is never evicted, and that client's other credentials go last. */
+/**
+ * Returns the account's eviction candidates, least recently used first. A credential with a registered device is
+ * excluded. The other credentials of a client that has a device come last.
+ */
 function accountVictims(live: readonly SessionRecord[]): readonly SessionRecord[] {
   const withDevice = new Set(live.filter(({ deviceId }) => deviceId !== null).map(holderOf));
   const rank = (one: SessionRecord) => Number(withDevice.has(holderOf(one)));
   return live.filter(({ deviceId }) => deviceId === null).sort((a, b) => rank(a) - rank(b) || byLastUse(a, b));
 }
 
-/** In the order of eviction: the requesting client's earlier tokens, then others without a device, then the newest devices. */
+/**
+ * Returns one sign-in's credentials in eviction order: the requesting client's earlier tokens, then other credentials
+ * without a device, then credentials with a device (newest first).
+ */
 function signInVictims(issued: readonly SessionRecord[], clientId: string): readonly SessionRecord[] {
   const rank = (one: SessionRecord) => Number(one.clientId !== clientId);
   return [

@@ -1,4 +1,4 @@
-/** Commands that queue and deliver messages between the devices of an account. */
+/** The dbwriter commands that queue and deliver messages between an account's devices, such as "send tab". */
 
 import type { AccountWriter } from '../../../storage/commands/table.ts';
 import type { CommandContext } from './context.ts';
@@ -36,7 +36,8 @@ export function createDeviceCommands(
       const { deviceId: id, uid } = auth.token;
       if (id === null) return { outcome: 'taken', commands: [], areAll: true };
       const waiting = await store.deviceCommands({ uid, id });
-      // `from` acknowledges lower indexes only if they were delivered, because a message may reach this region late.
+      // Requesting index `from` acknowledges all lower indexes. A message that was never delivered (`givenAt` is null)
+      // is exempt, because it may have replicated to this region late.
       const isSeen = ({ index, givenAt }: (typeof waiting)[number]) => index < from && givenAt !== null;
       const due = waiting.filter((command) => !isSeen(command));
       const wanted = due.slice(0, limit);

@@ -29,8 +29,8 @@ export function createDevices(context: CommandContext): Pick<AccountWriter, 'put
 }
 
 /**
- * Removes a device and signs out its holder (the client that owns it). A caller that removes one of its own extra
- * devices stays signed in.
+ * Removes a device and signs out its holder (the client that owns the device). If the caller has several devices and
+ * removes another of them, the caller stays signed in.
  */
 async function destroyDevice(context: CommandContext, caller: LiveToken<SessionRecord>, id: string) {
   const { token, account } = caller;
@@ -46,8 +46,9 @@ async function destroyDevice(context: CommandContext, caller: LiveToken<SessionR
 }
 
 /**
- * Whether the device belongs to a holder that the caller descends from. If the caller took the device over, removing it
- * would no longer sign that holder out.
+ * Whether the device belongs to an ancestor of the caller, that is, a client that directly or indirectly issued the
+ * caller's credential. The caller must not take over such a device, because removing the device would then no longer
+ * sign out the ancestor.
  */
 async function belongsToAncestor(
   context: CommandContext,

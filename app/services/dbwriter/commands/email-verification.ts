@@ -49,6 +49,8 @@ export function createEmailVerification(context: CommandContext): VerificationCo
       if (account.verified) return { outcome: 'already-verified' };
       if (!sameCode(openCode(account.sealedEmailCode, `email-code:${uid}`, keyring), code))
         return { outcome: 'wrong-code' };
+      // A contested account replaced a sign-up with a different password, so it may be an attacker's. Require a
+      // session as evidence that the user knows the password.
       if (isContested(account)) {
         const auth = proof && (await authenticateSession(context, 'verifyEmail', { proof, request }));
         if (auth?.account.uid !== uid) return { outcome: 'session-required', email: account.email };

@@ -1,6 +1,8 @@
 /**
- * Keeps a phone's device across a password change on that phone. The change revokes the refresh token that the device belongs to, and the phone
- * does not register again. So the new session inherits the device, and passes it on to the refresh token that the phone requests next.
+ * Preserves a phone's device registration when the user changes the password on that phone.
+ * The registration is attached to a refresh token, which the password change revokes, and mobile Firefox does not
+ * register again. The new session therefore inherits the device. The device then moves to the next refresh token that
+ * the phone requests.
  */
 
 import { storedTokenId } from '../../../domain/accounts/sealing.ts';
@@ -16,8 +18,9 @@ import { issueSession } from './new-tokens.ts';
 const PASSWORD_CHANGE = 'password-change';
 
 /**
- * The device that the holder of a session has registered with a refresh token. Must be read before the password is set.
- * Desktop Firefox registers with the session itself, and does so again after the change.
+ * Returns the device that the new session should inherit: the device that the calling client registered with a refresh
+ * token. Call this before setting the password.
+ * Desktop Firefox inherits nothing, because it registers with its session and registers again after the change.
  */
 export async function deviceToInherit(
   { store, now, sessionIdleMs }: CommandContext,
@@ -28,13 +31,17 @@ export async function deviceToInherit(
   const found = await store.sessionWithAccount(storedTokenId(sessionTokenId), request);
   const live = liveSession(found, { now: now(), idleMsMax: sessionIdleMs });
   if (live?.account.uid !== account.uid) return undefined;
-  // Only the holder's oldest device: an attacker with a copy of the session may have registered a further one.
+  // Consider only the client's oldest device, because an attacker who copied the session may have registered a newer
+  // device.
   const first = (await store.devicesOf(account)).find(({ session }) => holderOf(session) === holderOf(live.token));
   if (first === undefined) return undefined;
   return first.session.clientId !== null || first.session.origin === PASSWORD_CHANGE ? first.device : undefined;
 }
 
-/** Creates the session that follows a password change. A failure to register the device is only logged: the password is set by now. */
+/**
+ * Creates the session that follows a password change. A failure to register the device is only logged, because the
+ * password has already changed.
+ */
 export async function openSessionWithDevice(
   context: CommandContext,
   device: DeviceRecord | undefined,
@@ -53,7 +60,10 @@ export async function openSessionWithDevice(
   return opened;
 }
 
-/** Moves the device that a session inherited to a refresh token for Sync that the session has issued. */
+/**
+ * Moves a session's inherited device to a refresh token that the session has just issued, if the token has a Sync
+ * scope.
+ */
 export async function moveInheritedDevice(
   { store }: CommandContext,
   { uid, origin, deviceId }: SessionRecord,

@@ -1,4 +1,7 @@
-/** Issues tokens. The token is returned to the client, and a record derived from it is stored. */
+/**
+ * Issues tokens for the dbwriter's commands. Each token is returned to the client, and a record derived from the token
+ * is stored.
+ */
 
 import type { Hex } from '../../../domain/accounts/hex.ts';
 import { makeKeyBundle, xorBytes } from '../../../domain/accounts/key-bundle.ts';
@@ -32,7 +35,10 @@ interface NewSessionOptions extends Provenance {
   readonly createdAt?: number | undefined;
 }
 
-/** Creates a session, plus a key fetch token if requested. The tokens themselves are never stored. */
+/**
+ * Creates a session, plus a key fetch token if requested. The tokens themselves are never stored.
+ * @returns the session's stored id and, in `shown`, the fields to send to the client.
+ */
 export async function issueSession(
   context: CommandContext,
   { account, request, events, keys, createdAt, lineage, origin }: NewSessionOptions,
@@ -57,7 +63,7 @@ interface NewRefreshTokenOptions extends Provenance {
   readonly clientId: string;
   readonly scope: string;
   readonly request: RequestContext;
-  /** @default a random one */
+  /** @default a random token */
   readonly token?: Hex | undefined;
 }
 
@@ -135,8 +141,9 @@ async function issueOneTimeToken(
 }
 
 /**
- * Creates a password forgot token and its emailed code. Both are stored encrypted, because a resent link needs both.
- * The address is also stored as typed, since the user will probably type it the same way again.
+ * Creates a password forgot token and its emailed code. Both are stored encrypted, because resending the link requires
+ * them. The email address is also stored as typed: clients salt the new password with it, and the user will probably
+ * type it the same way again.
  * @returns the token and code in hex
  */
 export async function issueForgotToken(

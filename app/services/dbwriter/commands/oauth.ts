@@ -96,6 +96,7 @@ async function redeemCode(
 ): Promise<CommandOutcome<'redeemAuthorizationCode'>> {
   const { store, now, sessionIdleMs } = context;
   const kind = 'authorizationCode';
+  // The code's stored id. Credentials issued for the code record it as their origin.
   const origin = storedBearerId(kind, code);
   const found = await store.oneTimeTokenWithAccount(kind, origin, request);
   if (found === undefined) return { outcome: 'unknown-code' };
@@ -143,7 +144,7 @@ interface CodeIssue {
   readonly shared: { readonly request: RequestContext; readonly origin: string; readonly lineage: string };
 }
 
-/** Stores the refresh token and the session that a code grants, if any. */
+/** Issues the credentials that a code grants: a refresh token (`refresh`), a session (`opened`), both or neither. */
 async function issueForCode(
   context: CommandContext,
   account: AccountRecord,
@@ -167,8 +168,8 @@ interface Issue {
 }
 
 /**
- * Rechecks the issuing session after the new credentials are stored. If it was signed out meanwhile, revokes them,
- * because the sign-out may have missed them.
+ * Checks that the issuing session is still valid after the new credentials are stored. If the session was signed out in
+ * the meantime, the sign-out may have missed the new credentials, so this function revokes them and returns false.
  */
 async function confirmIssuer(context: CommandContext, { issuer, issued, request }: Issue): Promise<boolean> {
   if (issued.length === 0) return true;

@@ -16,8 +16,8 @@ import { authenticateOneTimeToken } from './proofs.ts';
 
 const KIND = 'passwordForgotToken';
 /**
- * An older link is replaced instead of resent. Otherwise an attacker could exhaust the user's email quota with links
- * that are about to expire.
+ * The maximum age of a link that is resent. An older link is replaced by a new link. Otherwise an attacker could
+ * exhaust the user's email quota with links that are about to expire.
  */
 const MAX_RESEND_AGE_MS = TOKEN_LIFETIME_MS[KIND] / 2;
 
@@ -38,8 +38,9 @@ export function createPasswordForgot(context: CommandContext): ForgotCommands {
   };
 
   /**
-   * Skips a contested account, which may have an attacker's password until the reset itself verifies it. @returns false
-   * if the account no longer exists
+   * Marks the account as verified and unlocks it. Skips a contested account (a sign-up that replaced another), because
+   * its password may be an attacker's. The reset verifies such an account later, after replacing the password.
+   * @returns false if the account no longer exists
    */
   const verifyAndUnlock = async (account: AccountRecord, requester: Requester): Promise<boolean> => {
     const sealed = await sealedAccount(context, account, requester);

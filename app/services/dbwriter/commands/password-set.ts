@@ -85,6 +85,7 @@ interface PasswordSet {
 /**
  * Sets the password with one write, conditional on the account still having the token's generation. A token therefore
  * sets at most one password under concurrent use, and stays usable if the dbwriter crashes before the write.
+ * @returns the updated account and the command's outcome (`ended`), or undefined if the token is no longer valid.
  */
 async function setPassword(
   context: CommandContext,
@@ -112,7 +113,8 @@ async function setPassword(
   };
   const { keysChangedAt, verifierVersion, authSalt, sealedSecrets } = account;
   const typedSpelling = spellingOf(before, input);
-  // If the client sent no address, assume the spelling that was used to request the reset email.
+  // Clients salt the password with the exact spelling of the email address. If the client sent no address, assume the
+  // spelling that was used to request the reset email.
   const spellingFields =
     typedSpelling === undefined
       ? { spelling: token.payload ?? undefined }
@@ -130,8 +132,8 @@ async function setPassword(
 }
 
 /**
- * Verifies a contested account once the mailbox owner has set its password. Returns undefined if the account was
- * replaced meanwhile.
+ * Verifies an account that is still unverified after a reset. This is safe now, because the mailbox owner has chosen
+ * the password. Returns undefined if another sign-up has replaced the account in the meantime.
  */
 async function verifyAfterReset(
   { store, now }: CommandContext,

@@ -1,6 +1,6 @@
 /**
- * Authenticates commands with the client's original signed request (the "proof"). A service can act for a client only
- * by forwarding such a request.
+ * Authenticates dbwriter commands with the client's original signed request (the "proof"). A service can act for a
+ * client only by forwarding such a request.
  */
 
 import { openHawkKey, SealBroken, storedTokenId } from '../../../domain/accounts/sealing.ts';

@@ -1,4 +1,7 @@
-/** Commands that create, touch and destroy sessions, and the one-time key fetch. */
+/**
+ * The dbwriter commands that sign in, record session activity, sign out, and return the account's keys for a single-use
+ * token.
+ */
 
 import { storedTokenId } from '../../../domain/accounts/sealing.ts';
 import type { AccountWriter } from '../../../storage/commands/table.ts';

@@ -1,8 +1,10 @@
 /**
- * Revokes credentials together with those that they issued.
+ * Signs out clients by revoking their credentials (sessions and refresh tokens) and all credentials issued from those.
+ * A "holder" is the client that owns a credential.
  *
- * A sign-out can race with a grant. The grant stores its credential and then reads its session again; the sign-out revokes and then lists the
- * account's credentials again. So at least one of the two sees the other's write.
+ * A sign-out can race with an OAuth grant. The grant stores its new credential and then re-reads the issuing session.
+ * The sign-out revokes the session and then lists the account's credentials again. At least one of the two operations
+ * therefore sees the other's write.
  */
 
 import { attachedEntries, holderOf, holdersOf } from '../../../domain/oauth/holders.ts';
@@ -14,14 +16,18 @@ import type { SessionRecord } from '../../../storage/records.ts';
 import type { CommandContext } from './context.ts';
 
 const REVOCATIONS_AT_ONCE = 8;
-/** Two passes are usual. More are needed while a client keeps issuing credentials, or for an account that has more than one list holds. */
+/**
+ * The maximum number of list-and-revoke passes. Two are usually enough. More are needed if a client keeps issuing
+ * credentials, or if the account has more credentials than one query returns.
+ */
 const PASSES_MAX = 20;
 
 type Revoker = Pick<CommandContext, 'store' | 'now'>;
 
 /**
- * Signs out the holder of a credential, and every holder that descends from it, except the caller's. The target may be revoked already: an
- * attacker can discard a session after the owner has seen it in the list.
+ * Signs out the holder of `target` and all of that holder's descendants. A caller that is one of the descendants stays
+ * signed in. This works even if `target` is already revoked, because an attacker could discard a session just before
+ * the user signs it out.
  */
 export async function signOut(
   context: Revoker,
@@ -32,7 +38,10 @@ export async function signOut(
   await revokeListed(context, caller.account, (all) => relatedTo(target, all, caller.token));
 }
 
-/** One pass of {@link signOut} that leaves the target itself. The target can still issue credentials, so a full sign-out must follow. */
+/**
+ * Runs one pass of {@link signOut} without revoking `target`. The target can still issue credentials, so a full
+ * sign-out must follow.
+ */
 export async function revokeRelated(
   context: Revoker,
   caller: LiveToken<SessionRecord>,
@@ -54,13 +63,16 @@ function relatedTo(
   return all.filter((one) => holdersOf(one).includes(holder) && !isSpared(one));
 }
 
-/** As {@link signOut}, but a client that names another of its own credentials discards only that one. */
+/**
+ * Like {@link signOut}, except when `target` is another credential of the calling client. In that case only `target` is
+ * revoked.
+ */
 export function signOutNamed(context: Revoker, caller: LiveToken<SessionRecord>, target: SessionRecord): Promise<void> {
   const isOwnOther = target.storedId !== caller.token.storedId && holderOf(target) === holderOf(caller.token);
   return isOwnOther ? revoke(context, [target]) : signOut(context, caller, target);
 }
 
-/** Revokes everything but the caller's own entry in the list of attached clients. */
+/** Signs out every attached client except the caller. */
 export async function signOutOthers(
   context: Revoker,
   { token: caller, account }: LiveToken<SessionRecord>,
@@ -70,15 +82,19 @@ export async function signOutOthers(
     attachedEntries([caller, ...all.filter((one) => !isCaller(one))])
       .filter((entry) => !entry.some(isCaller))
       .flat()
-      // A password change that ran meanwhile has revoked the caller, and must keep its new session.
+      // Spare the session that a concurrent password change created. That change has already revoked the caller.
       .filter(({ generation }) => generation <= caller.generation);
   await revokeListed(context, account, others);
-  // On Cassandra, a session from before the list of sessions existed is found only by its device.
+  // On Cassandra, sessions from older releases are missing from the per-account session list. They can be found only
+  // through their devices.
   const devices = await context.store.devicesOf(account);
   await revoke(context, others(devices.map(({ session }) => session)));
 }
 
-/** Revokes what was issued for an authorization code, and whatever descends from that. @see RFC 6749, 4.1.2 */
+/**
+ * Revokes the credentials that were issued for an authorization code, and their descendants.
+ * @see RFC 6749, 4.1.2
+ */
 export function revokeIssuedFor(
   context: Revoker,
   account: Pick<AccountKey, 'uid'>,
@@ -99,7 +115,7 @@ export function revoke(
   );
 }
 
-/** Revokes the selected credentials until a fresh list has none. */
+/** Lists the account's credentials and revokes those that `select` returns. Repeats until `select` returns nothing. */
 async function revokeListed(
   context: Revoker,
   account: Pick<AccountKey, 'uid'>,

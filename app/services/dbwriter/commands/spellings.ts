@@ -1,7 +1,7 @@
 /**
- * Learns which spelling of an email address salts the password. Clients salt with the address as typed, which no
- * request reliably reports. The service records the spelling of a successful sign-in and returns it as a hint to
- * clients that use another.
+ * Learns which spelling of an email address (for example, its capitalization) was used to salt the password. Clients
+ * salt with the address as typed, and do not reliably report that spelling when they set a password. The dbwriter
+ * records the spelling of a successful sign-in, and returns it as a hint to clients that try a different spelling.
  */
 
 import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
@@ -12,7 +12,7 @@ import type { SealedAccountRecord } from '../../../storage/records.ts';
 import type { CommandContext } from './context.ts';
 
 interface SignInAttempt {
-  /** Undefined if the request came from an older webhead. */
+  /** The email address as the user typed it. Undefined if the calling service runs an older release. */
   readonly typedEmail?: string | undefined;
   readonly request: Requester;
 }

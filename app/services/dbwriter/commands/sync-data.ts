@@ -1,4 +1,7 @@
-/** Commands that measure and delete an account's Firefox Sync data. */
+/**
+ * The dbwriter commands that measure and delete an account's Firefox Sync data. The outcome `elsewhere` means that the
+ * data is on an external storage node.
+ */
 
 import type { AccountWriter } from '../../../storage/commands/table.ts';
 import { authenticatePassword } from './account-secrets.ts';

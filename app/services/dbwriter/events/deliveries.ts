@@ -1,4 +1,4 @@
-/** Delivery targets for account events: the assignment tables in the same store, or an SNS topic. */
+/** Delivery targets for account events: either the token server's tables in the same database, or an SNS topic. */
 
 import type { StoredAccountEvent } from '../../../storage/records.ts';
 import { type CredentialOperations, revokeServiceCredentials } from '../../../storage/revoke-credentials.ts';

@@ -1,13 +1,17 @@
 /**
- * Copies the region's account events to its journal. Uses a separate cursor, so the journal and other consumers never
- * block each other.
+ * Copies the region's account events to the journal, a log outside Cassandra that keeps a restore from undoing
+ * deletions and password changes. Journaling has its own cursor in the event feed, so it never blocks other consumers
+ * or waits for them.
  */
 
 import { entriesOf } from '../../../storage/journal/entries.ts';
 import { JOURNAL_READER, type Journal } from '../../../storage/journal/journal.ts';
 import { type EventRelayOptions, startEventRelay } from './relay.ts';
 
-/** Determines how precisely a restore can report the time up to which the journal is complete. */
+/**
+ * How often a heartbeat entry is written. A restore uses heartbeats to report the time up to which the journal is
+ * complete.
+ */
 const HEARTBEAT_INTERVAL_MS = 300_000;
 
 /** Starts journaling. Safe to run on several dbwriters. @returns a stop function. */

@@ -40,6 +40,7 @@ export function startEventRelay(options: EventRelayOptions): () => Promise<void>
   /** @returns whether there may be more events. */
   const relayOnce = async (): Promise<boolean> => {
     const leaseRequest = () => ({ holder, now: now(), heldUntil: now() + LEASE_MS });
+    // `takeFeed` acquires or renews the lease, and saves the cursor if one is given.
     const lease = await store.takeFeed(reader, { ...leaseRequest(), cursor: undefined });
     if (lease === undefined) return false;
     const events = await store.eventsAfter(lease.cursor, BATCH_SIZE);

@@ -1,4 +1,7 @@
-/** Rate limit counters in the store. Keys are hashed, so that a stolen store reveals neither client addresses nor emails. */
+/**
+ * Rate limit counters in the store. Keys are hashed, so that a stolen database reveals neither IP addresses nor email
+ * addresses.
+ */
 
 import { createHmac } from 'node:crypto';
 import type { AccountStore } from '../../../storage/ports.ts';
@@ -12,14 +15,14 @@ export interface Counters {
   keyOf(kind: string, ...parts: readonly string[]): string;
   read(key: string): Promise<LimitRecord | undefined>;
   change(key: string, change: Change): Promise<LimitRecord | undefined>;
-  /** Counts one hit. @returns the record after it */
+  /** Counts one hit and returns the updated record. */
   hit(key: string, rule: LimitRule): Promise<LimitRecord | undefined>;
 }
 
 export interface CountersOptions {
   readonly store: Pick<AccountStore, 'changeLimit'>;
   readonly now: () => number;
-  /** 32 bytes. */
+  /** The HMAC key for counter keys, 32 bytes. */
   readonly hashKey: Uint8Array;
 }
 
@@ -30,7 +33,8 @@ export function createCounters({ store, now, hashKey }: CountersOptions): Counte
     keyOf: (...parts) => createHmac('sha256', hashKey).update(JSON.stringify(parts)).digest('hex'),
     read: (key) => change(key, (record) => record),
     change,
-    // On Cassandra, concurrent conditional writes to one row time out. A flood would then disable its own limit.
+    // Serialize hits per key. On Cassandra, concurrent conditional writes to one row time out, so a flood of requests
+    // would otherwise go uncounted.
     hit: (key, rule) => runSerially(key, () => change(key, (record) => countHit(record, { rule, now: now() }))),
   };
 }

@@ -1,4 +1,7 @@
-/** Rate limits. Counters are kept in the store, so the limits apply across all processes in a region. */
+/**
+ * The dbwriter's rate limits, per IP address, per site (an IPv4 address or IPv6 /48) and per email address. Counters
+ * are kept in the store, so the limits apply across all processes in a region.
+ */
 
 import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
 import { clientNetwork } from '../../../platform/addresses.ts';
@@ -34,7 +37,8 @@ export interface Limits extends PasswordLimits {
   countReplacement(email: string): Promise<'allowed' | 'last' | 'blocked'>;
   ban(target: CommandInput<'ban'>): Promise<void>;
   /**
-   * Acquires a sending allowance for an email. Returns undefined if none is free, in which case the email must wait.
+   * Reserves one of the recipient's rate limit slots for an email. Returns undefined if no slot is free, in which case
+   * the email must wait.
    */
   takeMailAllowance(mail: LimitedMail): Promise<MailAllowance | undefined>;
 }
@@ -45,13 +49,13 @@ export interface LimitsOptions extends CountersOptions {
   readonly enabled: boolean;
   /** Whether repeated wrong passwords lock an account. */
   readonly lockout: boolean;
-  /** Client addresses and CIDR ranges to which the per-address limits do not apply. @default none */
+  /** IP addresses and CIDR ranges that are exempt from the per-IP limits. @default none */
   readonly exempt?: readonly string[];
 }
 
 /**
- * Webheads cache `address` and `email` blocks until they expire, so a block that can be lifted early must use
- * `address-and-email`.
+ * A block on an IP address (`address`), an email address, or the pair. Callers cache `address` and `email` blocks until
+ * they expire, so a block that can be lifted early must use `address-and-email`.
  */
 interface Block {
   readonly scope: 'address' | 'email' | 'address-and-email';
@@ -93,7 +97,7 @@ export function createLimits(options: LimitsOptions): Limits {
     yield blockOf('address-and-email', accountLimit(action, email));
   }
 
-  /** The counter that limits an action on an existing account. */
+  /** Returns the counter that limits this action on an existing account, or undefined if no such limit applies. */
   const accountLimit = async (action: LimitedRequest['action'], email: string): Promise<LimitRecord | undefined> => {
     const kind = MAIL_OF_ACTION[action];
     if (kind === undefined && !UNVERIFIED_CHANGE_ACTIONS.has(action)) return undefined;
@@ -140,10 +144,10 @@ export function createLimits(options: LimitsOptions): Limits {
       if (!enabled) return { release: async () => undefined };
       const allowance = await mailAllowances.take(mail);
       if (allowance === undefined) return undefined;
-      const release = async (result: { hasLeft: boolean }) => {
+      const release = async (result: { wasSent: boolean }) => {
         await allowance.release(result);
-        // Emails that are never sent use no allowance, so requests for them are limited here.
-        if (!result.hasLeft) await hit(keyOf('mail-unsent', normalizeEmail(mail.to)), MANUAL_ACTION_RULE);
+        // An unsent email frees its slot, so a separate counter limits requests whose emails fail.
+        if (!result.wasSent) await hit(keyOf('mail-unsent', normalizeEmail(mail.to)), MANUAL_ACTION_RULE);
       };
       return { release };
     },

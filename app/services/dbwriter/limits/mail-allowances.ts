@@ -1,10 +1,13 @@
 /**
- * Limits each kind of email to three per recipient in 15 minutes. An email acquires one of three allowances before it
- * is sent and holds it for 15 minutes afterwards. A failed send releases the allowance, and an email that finds none
- * free stays queued. API requests only check for a free allowance, so a request that sends nothing does not use the
- * recipient's quota.
- * One allowance is tied to the account's generation. When all three are taken, the mailbox therefore contains a working
- * link, even if an attacker has replaced the unverified account or changed its password.
+ * Limits each kind of email to three per recipient in 15 minutes.
+ *
+ * Each recipient and kind has three slots, called allowances. An email takes a slot before it is sent and holds the
+ * slot for 15 minutes afterwards. A failed send releases the slot. If no slot is free, the email stays queued. API
+ * requests only check for a free slot, so a request that sends nothing does not use the recipient's quota.
+ *
+ * An attacker can invalidate emailed links by replacing an unverified account or changing its password. Both actions
+ * change the account's generation, so the first slot is keyed by generation. At least one email with a valid link can
+ * therefore always be sent.
  */
 
 import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
@@ -12,7 +15,7 @@ import type { Mail } from '../../../mail/mail.ts';
 import type { LimitRecord } from '../../../storage/records.ts';
 import type { Counters } from './counters.ts';
 
-/** Much longer than a send can take, so an allowance cannot expire mid-send. */
+/** How long a slot is held. This is much longer than a send can take, so a slot cannot expire mid-send. */
 const HELD_MS = 15 * 60_000;
 
 export interface LimitedMail extends Pick<Mail, 'to' | 'kind'> {
@@ -20,8 +23,8 @@ export interface LimitedMail extends Pick<Mail, 'to' | 'kind'> {
 }
 
 export interface MailAllowance {
-  /** Call once, after the send attempt succeeds or fails. */
-  release(result: { readonly hasLeft: boolean }): Promise<void>;
+  /** Call once after the send attempt. The slot stays held if the email was sent, and is freed otherwise. */
+  release(result: { readonly wasSent: boolean }): Promise<void>;
 }
 
 export function createMailAllowances({ counters, now }: { readonly counters: Counters; readonly now: () => number }) {
@@ -30,13 +33,16 @@ export function createMailAllowances({ counters, now }: { readonly counters: Cou
       counters.keyOf('mail-allowance', normalizeEmail(to), kind, name),
     );
   return {
-    /** Returns the allowance that expires first, or undefined if one is free now. */
+    /**
+     * Checks the slots without taking one. Returns undefined if a slot is free, and otherwise the slot that expires
+     * first.
+     */
     look: async (mail: LimitedMail): Promise<LimitRecord | undefined> => {
       const allowances = await Promise.all(keysOf(mail).map(counters.read));
       return allowances.reduce((one, other) => ((one?.expiresAt ?? 0) <= (other?.expiresAt ?? 0) ? one : other));
     },
 
-    /** Returns undefined if no allowance is free. */
+    /** Takes a free slot. Returns undefined if all slots are held. */
     take: async (mail: LimitedMail): Promise<MailAllowance | undefined> => {
       for (const key of keysOf(mail)) {
         const taken = heldFrom(now());
@@ -44,8 +50,8 @@ export function createMailAllowances({ counters, now }: { readonly counters: Cou
         const giveBack = (record: LimitRecord | undefined) =>
           record?.windowStartedAt === taken.windowStartedAt ? undefined : record;
         return {
-          release: async ({ hasLeft }) => {
-            await counters.change(key, hasLeft ? () => heldFrom(now()) : giveBack);
+          release: async ({ wasSent }) => {
+            await counters.change(key, wasSent ? () => heldFrom(now()) : giveBack);
           },
         };
       }

@@ -1,4 +1,9 @@
-/** Limits password guesses: per client address and account, per site, and per account. */
+/**
+ * Limits password guesses with three counters: per pair of IP address and account, per site (an IPv4 address or IPv6
+ * /48), and per account.
+ * Clients salt the password with the email address as typed. After a wrong password, the service may therefore send a
+ * "spelling hint": another form of the email address to retry with.
+ */
 
 import { normalizeEmail } from '../../../domain/accounts/email-address.ts';
 import type { SiteOf } from '../../../platform/client-sites.ts';
@@ -23,29 +28,32 @@ import {
 } from './rules.ts';
 
 export interface PasswordLimits {
-  /** Seconds until this client may try a password for this account; 0 if it may now. */
+  /** Returns the seconds until this client may try a password for this account, or 0 if the client is not blocked. */
   guessDelay(guess: Guess): Promise<number>;
   /**
-   * Runs `judge`, which checks a password, unless the client is blocked. Concurrent guesses have all passed `check`, so here each waits until
-   * the previous one is counted. Dbwriters do not wait for each other: each may let one more through.
+   * Runs the password check unless the client is blocked. A client's guesses for one account run serially, so that each
+   * failure is counted before the next guess starts. Serialization is per process, so each additional dbwriter may
+   * allow one extra guess.
    */
   checkGuess<Judged>(guess: Guess, judge: () => Promise<Judged>): Promise<Judged | TooManyGuesses>;
   /**
-   * Counts a wrong password. `lock`: there were too many for this account.
-   * @param failure `hasSpellingHint`: the client was told which spelling to try next, and may do so even if this failure blocks it.
+   * Counts a wrong password.
+   * @param failure set `hasSpellingHint` if the response includes a hint. The client is then allowed one extra attempt.
+   * @returns `lock: true` if the account has had too many failures and must be locked
    */
   recordFailure(failure: Guess & { hasSpellingHint?: boolean }): Promise<{ lock: boolean }>;
   /** Undoes one counted failure. */
   forgiveFailure(failure: Guess): Promise<void>;
   /** Counts a password change. Call it only for a correct password, so that attackers cannot block changes. @returns the seconds to wait, or 0 */
   countPasswordChange(email: string): Promise<number>;
-  /** Remembers for a while that a client was told which spelling of its address to try next. */
+  /** Temporarily records that a client was sent a spelling hint. */
   recordSpellingHint(told: SpellingHint): Promise<void>;
-  /** Whether the client follows a hint to this spelling. True only once for each hint. */
+  /** Consumes a recorded hint. Returns true if this client was sent a hint for this spelling. */
   takeSpellingHint(told: SpellingHint): Promise<boolean>;
   /**
-   * Records that a client used an unlock or reset link. Its failures are forgotten, and for {@link RECOVERY_MS} the account is not locked again:
-   * too many failures block every other client instead. Otherwise an attacker could lock the account again before its owner signs in.
+   * Records that a client used an unlock or reset link, and clears the client's failures. For {@link RECOVERY_MS}
+   * afterwards, too many failures block all other clients instead of locking the account. Otherwise an attacker could
+   * lock the account again before the owner signs in.
    */
   recordRecovery(owner: Guess): Promise<void>;
 }
@@ -82,9 +90,9 @@ export function createPasswordLimits(options: PasswordLimitsOptions): PasswordLi
     const normalized = normalizeEmail(email);
     const site = siteOf(clientAddress);
     return {
-      ofPair: keyOf('bad-login', clientAddress, normalized),
-      ofAccount: keyOf('failures', normalized),
-      ofSite: site === undefined ? [] : [keyOf('site-failures', site)],
+      pairKey: keyOf('bad-login', clientAddress, normalized),
+      accountKey: keyOf('failures', normalized),
+      siteKeys: site === undefined ? [] : [keyOf('site-failures', site)],
       recoveredAccount: keyOf('recovered', normalized),
       recoveredBy: keyOf('recovered-by', clientAddress, normalized),
     };
@@ -97,10 +105,11 @@ export function createPasswordLimits(options: PasswordLimitsOptions): PasswordLi
     );
 
   const guessDelay = async (guess: Guess): Promise<number> => {
-    const { ofPair, ofAccount, ofSite, recoveredBy } = keysOf(guess);
-    const records = await Promise.all([ofPair, ofAccount, ...ofSite].map(read));
+    const { pairKey, accountKey, siteKeys, recoveredBy } = keysOf(guess);
+    const records = await Promise.all([pairKey, accountKey, ...siteKeys].map(read));
     const [own = 0, ...shared] = records.map((record) => blockedSeconds(record, now()));
     const longest = Math.max(own, ...shared);
+    // A client that has just recovered the account is exempt from the account and site limits.
     return longest > own && (await read(recoveredBy)) !== undefined ? own : longest;
   };
 
@@ -109,8 +118,8 @@ export function createPasswordLimits(options: PasswordLimitsOptions): PasswordLi
 
     checkGuess: async (guess, judge) => {
       if (!enabled) return judge();
-      return runSerially(keysOf(guess).ofPair, async () => {
-        // A correct password is accepted, even if the counters cannot be read.
+      return runSerially(keysOf(guess).pairKey, async () => {
+        // Fail open, so that a correct password is accepted even if the counters cannot be read.
         const retryAfterSeconds = await guessDelay(guess).catch((error: unknown) => {
           if (!(error instanceof StoreUnavailable)) throw error;
           return 0;
@@ -121,23 +130,23 @@ export function createPasswordLimits(options: PasswordLimitsOptions): PasswordLi
 
     recordFailure: async ({ hasSpellingHint = false, ...guess }) => {
       if (!enabled) return { lock: false };
-      const { ofPair, ofAccount, ofSite, recoveredAccount } = keysOf(guess);
+      const { pairKey, accountKey, siteKeys, recoveredAccount } = keysOf(guess);
       const withHint = (rule: LimitRule) => (hasSpellingHint ? withOneMore(rule) : rule);
-      await hit(ofPair, withHint(BAD_LOGIN_RULE));
+      await hit(pairKey, withHint(BAD_LOGIN_RULE));
       const isRecovering = (await read(recoveredAccount)) !== undefined;
       const rule = withHint(isRecovering ? RECOVERY_LOCKOUT_RULE : LOCKOUT_RULE);
-      const failures = await change(ofAccount, (record) => ({
+      const failures = await change(accountKey, (record) => ({
         ...countHit(record, { rule, now: now() }),
         expiresAt: now() + LOCKOUT_IDLE_RESET_MS,
       }));
-      for (const key of ofSite) await hit(key, withHint(SITE_FAILURES_RULE));
+      for (const key of siteKeys) await hit(key, withHint(SITE_FAILURES_RULE));
       return { lock: lockout && !isRecovering && (failures?.hits ?? 0) > rule.hitsMax };
     },
 
     forgiveFailure: async (guess) => {
       if (!enabled) return;
-      const { ofPair, ofAccount, ofSite } = keysOf(guess);
-      for (const key of [ofPair, ofAccount, ...ofSite]) await change(key, (record) => undoHit(record, now()));
+      const { pairKey, accountKey, siteKeys } = keysOf(guess);
+      for (const key of [pairKey, accountKey, ...siteKeys]) await change(key, (record) => undoHit(record, now()));
     },
 
     countPasswordChange: async (email) =>
@@ -158,10 +167,10 @@ export function createPasswordLimits(options: PasswordLimitsOptions): PasswordLi
 
     recordRecovery: async (owner) => {
       if (!enabled) return;
-      const { ofPair, ofAccount, recoveredAccount, recoveredBy } = keysOf(owner);
+      const { pairKey, accountKey, recoveredAccount, recoveredBy } = keysOf(owner);
       await Promise.all([
         ...[recoveredAccount, recoveredBy].map((key) => setFlag(key, RECOVERY_MS)),
-        ...[ofPair, ofAccount, changesKeyOf(owner.email)].map((key) => change(key, () => undefined)),
+        ...[pairKey, accountKey, changesKeyOf(owner.email)].map((key) => change(key, () => undefined)),
       ]);
     },
   };

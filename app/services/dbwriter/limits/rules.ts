@@ -14,16 +14,26 @@ export interface LimitRule {
 
 const perQuarterHour = (hitsMax: number): LimitRule => ({ hitsMax, windowMs: 15 * MINUTE_MS, blockMs: 15 * MINUTE_MS });
 
+/** Account status checks from one IP address. */
 export const STATUS_RULE = perQuarterHour(5);
-/** Far above manual use. These actions need a bound because each stores a row until it expires. */
+/**
+ * A generous limit for actions that users perform by hand. Some limit is needed, because each action stores a temporary
+ * row.
+ */
 export const MANUAL_ACTION_RULE = perQuarterHour(100);
-/** Counted after the attempt, so the third failure blocks the next attempt. */
+/**
+ * Wrong passwords for one account from one IP address. Failures are counted after the attempt, so the third failure
+ * blocks the fourth attempt.
+ */
 export const BAD_LOGIN_RULE = perQuarterHour(2);
-/** Wrong passwords from one site across all accounts. The 100th failure blocks the next attempt. */
+/**
+ * Wrong passwords from one site (an IPv4 address or IPv6 /48) across all accounts. The 100th failure blocks the next
+ * attempt.
+ */
 export const SITE_FAILURES_RULE = perQuarterHour(99);
-/** Sign-ups that replace an unverified account. Each invalidates the links in the mailbox. */
+/** Sign-ups that replace an unverified account. Each replacement invalidates the links already emailed to the user. */
 export const REPLACEMENT_RULE = perQuarterHour(2);
-/** Password changes and deletions of an unverified account, which invalidate those links too. */
+/** Changes to an unverified account (password change or deletion), which also invalidate emailed links. */
 export const UNVERIFIED_CHANGE_RULE = perQuarterHour(3);
 /** Password changes started with the correct password. Each invalidates the user's reset links and sends an email. */
 export const PASSWORD_CHANGE_RULE = perQuarterHour(5);
@@ -37,7 +47,10 @@ export const LOCKOUT_IDLE_RESET_MS = 15 * MINUTE_MS;
 export const RECOVERY_MS = HOUR_MS;
 /** A temporary block that applies instead of the lock during the recovery period. */
 export const RECOVERY_LOCKOUT_RULE: LimitRule = { ...LOCKOUT_RULE, blockMs: LOCKOUT_IDLE_RESET_MS };
-/** How long a spelling hint is remembered. Clients retry immediately, but a busy service may delay the retry. */
+/**
+ * How long the service remembers that it sent a client another spelling of the email address to retry with. Clients
+ * retry immediately, but a busy service may delay the retry.
+ */
 export const SPELLING_HINT_MS = 5 * MINUTE_MS;
 export const BAN_MS = 24 * HOUR_MS;
 
@@ -50,7 +63,10 @@ export const MAIL_OF_ACTION: Readonly<Partial<Record<LimitedAction, Mail['kind']
   accountUnlockResendCode: 'unlock-account',
 };
 
-/** Requests from one site. 100 lets three school classes sign up at once behind one address. */
+/**
+ * The per-site limit for each action that sends email. 100 lets three school classes sign up at once behind one IP
+ * address.
+ */
 export const SITE_RULE_OF_ACTION: Readonly<Partial<Record<LimitedAction, LimitRule>>> = Object.fromEntries(
   Object.keys(MAIL_OF_ACTION).map((action) => [action, perQuarterHour(100)]),
 );
@@ -90,7 +106,7 @@ export function countHit(
   return { hits, windowStartedAt, blockedUntil: 0, expiresAt: windowStartedAt + rule.windowMs };
 }
 
-/** Allows one more hit, so that a client can follow a hint. */
+/** Returns a rule that allows one more hit, so that a client can retry with another spelling of the email address. */
 export function withOneMore(rule: LimitRule): LimitRule {
   return { ...rule, hitsMax: rule.hitsMax + 1 };
 }

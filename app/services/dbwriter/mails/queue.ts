@@ -25,7 +25,9 @@ import type { Limits } from '../limits/limits.ts';
 import type { MailAllowance } from '../limits/mail-allowances.ts';
 import { createSerialRunner } from '../serial-runner.ts';
 
-/** Far more than users would request during a one-day mail server outage. */
+/**
+ * The maximum number of queued emails. This is far more than users would request during a one-day mail server outage.
+ */
 const MAX_QUEUE_SIZE = 10_000;
 const ID_BYTES = 16;
 /** After this long, a slow send stops blocking later emails to the same recipient. */
@@ -33,7 +35,7 @@ const SLOW_MS = 2000;
 /** How long shutdown waits for in-flight sends. Unsent emails stay queued. */
 const STOP_TIMEOUT_MS = 5000;
 
-/** Emails that anyone can trigger, and that therefore need an allowance. */
+/** Emails that anyone can trigger. Each needs an allowance: a slot in the recipient's rate limit. */
 const RATE_LIMITED_KINDS: readonly Mail['kind'][] = ['verify-email', 'reset-password', 'unlock-account'];
 
 /** The queue is full. */
@@ -54,8 +56,12 @@ export interface MailOwner {
 export type PostMail = (mail: Mail, owner: MailOwner) => Promise<void>;
 
 /**
- * `left`: sent. `away`: the mail server is unavailable for all emails. `needless`: obsolete. `held`: the recipient's
- * rate limit is reached.
+ * The result of a send attempt. The values also appear in metric names.
+ * - `left`: the email was sent.
+ * - `failed`: this email could not be sent.
+ * - `away`: the mail server is unavailable for all emails.
+ * - `needless`: the email was obsolete and has been dropped.
+ * - `held`: the recipient's rate limit is reached.
  */
 type MailAttemptOutcome = 'left' | 'failed' | 'away' | 'needless' | 'held';
 
@@ -98,7 +104,9 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
   const removeGauge = processMetrics.gauge('mails.inFlight', () => inFlight.size);
 
   const runSerially = createSerialRunner();
-  /** Sends emails to the same recipient in request order, which clients rely on to identify them. */
+  /**
+   * Sends emails to the same recipient in request order, because clients rely on the order to match emails to requests.
+   */
   const sendInOrder = async (mail: Mail, id: Hex): Promise<void> => {
     let sent = Promise.resolve();
     await runSerially(mail.to, () => {
@@ -129,8 +137,8 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
     return 'left';
   };
   /**
-   * Returns undefined if the email must wait. Fails closed when the store is unavailable, because a request flood may
-   * be the cause.
+   * Acquires an allowance, or returns undefined if the email must wait. Fails closed when the store is unavailable,
+   * because a request flood may be the cause.
    */
   const allowanceFor = async (mail: Mail, generation: number): Promise<MailAllowance | undefined> => {
     if (!RATE_LIMITED_KINDS.includes(mail.kind)) return { release: async () => undefined };
@@ -147,7 +155,7 @@ export function createMailQueue(options: MailQueueOptions): MailQueue {
       })
       .then(async (outcome) => {
         processMetrics.count(`mails.${outcome}`);
-        await allowance.release({ hasLeft: outcome === 'left' }).catch((error: unknown) => {
+        await allowance.release({ wasSent: outcome === 'left' }).catch((error: unknown) => {
           if (!(error instanceof StoreUnavailable)) log.error({ err: error }, 'failed to update the email allowance');
         });
         return outcome;

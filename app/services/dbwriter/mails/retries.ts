@@ -27,7 +27,7 @@ const BATCH_SIZE = 10;
  * their next retry.
  */
 const MAX_SERVER_FAILURES = 20;
-/** Longer than a send can take. When the lease expires, another dbwriter takes over. */
+/** The lease duration, which is longer than a send can take. When the lease expires, another dbwriter takes over. */
 const LEASE_MS = 240_000;
 
 /**
@@ -74,12 +74,17 @@ export function startMailRetries({
     if (!signal.aborted && (await acquireLease()) === undefined)
       throw new StoreUnavailable('another dbwriter holds the lease');
   };
-  /** @param round `away` counts consecutive mail server failures */
+  /**
+   * Retries all emails that were queued in one minute.
+   * @param round state shared by the buckets of one run. `away` counts consecutive attempts that found the mail server
+   * unavailable.
+   */
   const retryBucket = async (minute: number, round: { away: number; readonly signal: AbortSignal }): Promise<void> => {
     for (let after = ''; !round.signal.aborted && round.away < MAX_SERVER_FAILURES; ) {
       const mails = await store.waitingMails(minute, { after, limit: BATCH_SIZE });
       if (mails.length === 0) return;
       const tried = await Promise.all(mails.map((mail) => queue.tryAgain(mail)));
+      // A sent (`left`) or individually failed email resets the count of server failures.
       const isServing = tried.includes('left') || tried.includes('failed');
       round.away = isServing ? 0 : round.away + tried.filter((one) => one === 'away').length;
       await renewLease(round.signal);

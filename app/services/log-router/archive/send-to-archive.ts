@@ -1,4 +1,7 @@
-/** The queue consumer that archives logs in S3. Each object holds lines that arrived in the same hour. */
+/**
+ * The log router's queue consumer that archives logs in S3. Each frame in the queue is one log line. Each S3 object
+ * holds lines that arrived in the same hour.
+ */
 
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -37,7 +40,8 @@ interface ArchiveSenderOptions {
 
 interface OpenObject {
   /**
-   * The key is derived from the first frame's position and hour, so repeating an upload after a crash is idempotent.
+   * The queue position of the first frame. The S3 key is derived from `position` and `hour`, so repeating an upload
+   * after a crash is idempotent.
    */
   readonly position: number;
   readonly hour: number;
@@ -103,8 +107,8 @@ async function writeObjects(options: ArchiveSenderOptions): Promise<void> {
 }
 
 /**
- * Counts the frames that fit the open object's hour and size limit. The result is independent of how reads were
- * batched.
+ * Counts the leading frames that fit the pending object's hour and size limit. The result is independent of how reads
+ * were batched.
  */
 function countFitting(frames: readonly QueuedFrame[], open: OpenObject | undefined, bytesMax: number): number {
   const [first] = frames;

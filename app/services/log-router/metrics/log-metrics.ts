@@ -1,4 +1,7 @@
-/** Extracts the metrics that alarms use from log lines, and aggregates them for CloudWatch. */
+/**
+ * Extracts alarm metrics from log lines and aggregates them for CloudWatch. Three log fields carry metrics: `figures`
+ * (an object of process metrics), `lostLines` (dropped log lines) and `well` (whether a Cassandra node is healthy).
+ */
 
 import type { MetricDatum } from '@aws-sdk/client-cloudwatch';
 import { MINUTE_MS } from '../../../platform/durations.ts';
@@ -7,14 +10,21 @@ import type { LineDocument } from '../documents.ts';
 /** CloudWatch rejects data points that are about two weeks old. */
 const AGE_MS_MAX = 13 * 86_400_000;
 /**
- * A timestamp further in the future indicates clock skew. CloudWatch rejects a whole call if one is two hours ahead.
+ * A timestamp further in the future than this is treated as clock skew. CloudWatch rejects the entire call if any
+ * timestamp is two hours ahead.
  */
 const AHEAD_MS_MAX = 5 * MINUTE_MS;
-/** CloudWatch rejects a whole call for one value or dimension that is out of its range. These bounds are much narrower. */
+/**
+ * The accepted values and node names. They are well within CloudWatch's limits, because one invalid value or dimension
+ * fails the entire call.
+ */
 const MAGNITUDE_MIN = 1e-15;
 const MAGNITUDE_MAX = 1e15;
 const NODE_NAME = /^[!-~]{1,255}$/;
-/** Every nested value repeats its parent's path, so long paths would take quadratic time and memory. */
+/**
+ * The maximum length of a dotted field path. Every nested value repeats its parent's path, so long paths would take
+ * quadratic time and memory.
+ */
 const NAME_CHARACTERS_MAX = 128;
 
 interface LogMetric {
@@ -24,8 +34,9 @@ interface LogMetric {
   /** Adds a `Node` dimension for each Cassandra node. @default false: one metric per region */
   readonly byNode?: boolean;
   /**
-   * Sent without a timestamp, so that CloudWatch dates it on arrival. An alarm only evaluates recent periods, and lines that report a loss can be hours late.
-   * @default false: dated by the line
+   * If true, the metric has no timestamp and CloudWatch uses the arrival time. Lines that report data loss can be hours
+   * late, and an alarm evaluates only recent periods.
+   * @default false: the metric has the line's timestamp
    */
   readonly isUndated?: boolean;
 }

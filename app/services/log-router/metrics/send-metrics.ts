@@ -1,4 +1,4 @@
-/** The queue consumer that publishes alarm metrics to CloudWatch once a minute. */
+/** The log router's queue consumer that publishes alarm metrics to CloudWatch once a minute. */
 
 import type { MetricDatum } from '@aws-sdk/client-cloudwatch';
 import { createLogThrottle, type Log } from '../../../platform/log.ts';
@@ -13,7 +13,7 @@ const LOG_EVERY_MS = 600_000;
 const MAX_BATCH_SIZE = 900;
 /** Holds several days of data at about ten data points a minute. */
 const MAX_BUFFERED_POINTS = 50_000;
-/** Errors of PutMetricData that a retry with the same data would get again. */
+/** Matches PutMetricData errors that are not retryable, because the data is invalid. */
 const INVALID_DATA = /^(InvalidParameter|MissingRequiredParameter|MissingParameter)/;
 
 export type PutMetrics = (data: readonly MetricDatum[]) => Promise<void>;

@@ -24,9 +24,9 @@ interface QueueOptions {
 
 export interface Queue extends Pick<QueueWriter, 'append' | 'appendAgain'> {
   /**
-   * Opens a named reader at its saved position. Open all readers before any of them calls `finish`.
-   * @param options.isWaitedFor if false, files can be deleted before this reader has read them, and it skips them.
-   * Defaults to true.
+   * Opens a named reader at its saved position. Open all readers before any reader commits a position.
+   * @param options.isWaitedFor whether files are retained until this reader has processed them. If false, the reader
+   * skips deleted files. Defaults to true.
    */
   openReader(name: string, options?: { readonly isWaitedFor: boolean }): Promise<QueueReader>;
   /** Wakes readers that wait for frames. */

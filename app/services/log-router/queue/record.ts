@@ -7,7 +7,7 @@ const CHECKSUM_BYTES = 4;
 /** ms since the epoch */
 const TIME_BYTES = 6;
 export const HEADER_BYTES = LENGTH_BYTES + CHECKSUM_BYTES + TIME_BYTES;
-/** The checksum covers everything after it. */
+/** The offset at which the checksummed bytes start. The checksum covers the arrival time and the frame. */
 const CHECKED_FROM = LENGTH_BYTES + CHECKSUM_BYTES;
 
 export interface ArrivedFrame {

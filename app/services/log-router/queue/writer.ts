@@ -6,11 +6,14 @@ import type { Notifier } from '../notifier.ts';
 import { fileAt, type QueueFile } from './files.ts';
 import { type ArrivedFrame, encodeFrames, type NewFrame } from './record.ts';
 
-/** Space is freed one file at a time, so a small queue uses smaller files. */
+/** The maximum size of a queue file. Space is freed one file at a time, so a small queue uses smaller files. */
 const FILE_BYTES_MAX = 2 ** 25;
 const FILES_MIN = 8;
 const WRITE_BYTES_MAX = 2 ** 22;
-/** The fsync interval, and so the most that a power loss can lose. The page cache survives a process crash. */
+/**
+ * The fsync interval. A power loss can lose the writes of one interval. A process crash loses nothing, because the page
+ * cache survives.
+ */
 const SYNC_EVERY_MS = 1000;
 const SPACE_TIMEOUT_MS = 10_000;
 

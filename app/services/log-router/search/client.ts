@@ -42,7 +42,10 @@ export interface BulkItemResult {
 type BulkOutcome =
   /** One result per line, in request order. */
   | { readonly outcome: 'answered'; readonly items: readonly BulkItemResult[] }
-  /** The whole request was rejected as too large or malformed. The cause is one of its lines, or OpenSearch itself. */
+  /**
+   * The entire request was rejected as too large or malformed. The cause may be one of its lines or a problem in
+   * OpenSearch.
+   */
   | { readonly outcome: 'refused'; readonly statusCode: number }
   /** The lines may or may not have been stored. */
   | { readonly outcome: 'unavailable'; readonly cause: unknown };

@@ -1,4 +1,7 @@
-/** Delivers lines to OpenSearch with unlimited retries, without letting a failing line block the others. */
+/**
+ * Delivers log lines to OpenSearch with unlimited retries. To keep a failing line from blocking the others, the line is
+ * either postponed (moved to a retry queue) or written to the dead-letter file.
+ */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { createLogThrottle, type Log } from '../../../platform/log.ts';
@@ -6,7 +9,10 @@ import { createRestartBackoff } from '../../../platform/restart-backoff.ts';
 import type { BulkItemResult, LineToStore, SearchClient } from './client.ts';
 import type { LineResult, RefusedLines } from './refused-lines.ts';
 
-/** About three seconds. Lines that still fail while others succeed are moved to the postponed queue. */
+/**
+ * The number of attempts before a failing line is set aside, provided that other lines succeed. Five attempts take
+ * about three seconds.
+ */
 const MAX_ATTEMPTS = 5;
 /**
  * For this long after a postponement, failing lines are postponed at once. Otherwise a write-blocked index would slow
@@ -104,14 +110,14 @@ export function createDelivery({ client, refused, postpone, log }: DeliveryOptio
   /** Postpones or rejects failing lines, but only while OpenSearch stores other lines. @returns the lines to retry */
   const setAsideFailing = async (
     lines: readonly LineResult[],
-    { isLastTry, areToBlame, since }: { isLastTry: boolean; areToBlame: boolean; since: number },
+    { isLastTry, areLinesInvalid, since }: { isLastTry: boolean; areLinesInvalid: boolean; since: number },
   ) => {
     const { later = [], suspect = [] } = byVerdict(lines);
     if (storedAt < since) return lines;
-    if (areToBlame) await refuse(suspect);
+    if (areLinesInvalid) await refuse(suspect);
     const shouldPostpone = later.length > 0 && (isLastTry || performance.now() - postponedAt < POSTPONING_MS);
     const isPostponed = shouldPostpone && (await tryToPostpone(later));
-    return [...(isPostponed ? [] : later), ...(areToBlame ? [] : suspect)];
+    return [...(isPostponed ? [] : later), ...(areLinesInvalid ? [] : suspect)];
   };
 
   const deliver: Deliver = async (lines, signal) => {
@@ -121,13 +127,13 @@ export function createDelivery({ client, refused, postpone, log }: DeliveryOptio
     let triedAt = Number.POSITIVE_INFINITY;
     for (let tries = 1; remaining.length > 0; tries += 1) {
       const isLastTry = tries >= MAX_ATTEMPTS;
-      // Blame the lines only if OpenSearch has stored others since the previous attempt.
-      const areToBlame = isLastTry && storedAt >= triedAt;
+      // Treat the lines as invalid only if OpenSearch has stored other lines since the previous attempt.
+      const areLinesInvalid = isLastTry && storedAt >= triedAt;
       triedAt = performance.now();
       const waiting = await tryOnce(remaining, { at: triedAt, signal });
       if (waiting[0] !== undefined && waiting[0].why !== NO_RESPONSE && mayLogWaiting())
         log.warn(reasonOf(waiting[0]), 'OpenSearch temporarily rejected some lines: retrying');
-      remaining = (await setAsideFailing(waiting, { isLastTry, areToBlame, since })).map(({ line }) => line);
+      remaining = (await setAsideFailing(waiting, { isLastTry, areLinesInvalid, since })).map(({ line }) => line);
       if (remaining.length > 0) await wait(nextWaitMs(0), undefined, { signal });
     }
   };
@@ -143,7 +149,7 @@ function byVerdict(lines: readonly LineResult[]): Partial<Record<Verdict, readon
   return Object.groupBy(lines, ({ why }) => classifyResult(why));
 }
 
-/** Omits OpenSearch's error message, which quotes the line. */
+/** Returns the log fields for a failure. Omits OpenSearch's error message, which quotes the line. */
 function reasonOf({ why: { status, error } }: LineResult) {
   return { statusCode: status, code: error?.type };
 }

@@ -1,5 +1,6 @@
 /**
- * A dead-letter file for lines that OpenSearch permanently rejects, so that an operator can fix them or the mapping.
+ * A dead-letter file for log lines that OpenSearch permanently rejects. An operator can use it to fix the lines or the
+ * index mapping.
  */
 
 import { appendFile, rename, stat } from 'node:fs/promises';

@@ -37,7 +37,7 @@ interface SearchSenderOptions {
 export async function sendToSearch(options: SearchSenderOptions): Promise<void> {
   const { reader, deliver, daysKept, pauseMs, now, signal } = options;
   await waitForTemplate(options);
-  /** Bulk requests in queue order. The reader's position advances only past a finished prefix. */
+  /** Bulk requests in queue order. A request's position is committed only after all earlier requests have finished. */
   const bulks: { readonly end: number; readonly sent: Promise<void>; isDone: boolean }[] = [];
 
   const send = (frames: readonly QueuedFrame[], end: number) => {
@@ -47,7 +47,7 @@ export async function sendToSearch(options: SearchSenderOptions): Promise<void> 
       bulk.isDone = true;
       const done = bulks.findIndex(({ isDone }) => !isDone);
       const [last] = bulks.splice(0, done === -1 ? bulks.length : done).slice(-1);
-      // Keep only the last of each run of finished requests, which bounds the list.
+      // Collapse consecutive finished requests into the last of them, so that the list stays short.
       const needed = bulks.filter(({ isDone }, index) => !(isDone && bulks[index + 1]?.isDone));
       bulks.splice(0, bulks.length, ...needed);
       if (last !== undefined) await reader.finish(last.end);
@@ -63,7 +63,8 @@ export async function sendToSearch(options: SearchSenderOptions): Promise<void> 
     const last = frames.at(-1);
     if (last === undefined) continue;
     send(frames, last.end);
-    // Count only unfinished requests: a failing line can be set aside only while later lines are being stored.
+    // Count only unfinished requests toward the limit. Later requests must keep flowing, because `deliver` gives up on
+    // a failing line only after it sees other lines succeed.
     const inFlight = bulks.filter(({ isDone }) => !isDone).map(({ sent }) => sent);
     if (inFlight.length >= MAX_CONCURRENT_BULKS) await untilAborted(Promise.race(inFlight), signal);
     const waitMs = pauseMs ?? (bytesOf(frames) < BULK_BYTES / 2 ? LINGER_MS : 0);
@@ -72,7 +73,10 @@ export async function sendToSearch(options: SearchSenderOptions): Promise<void> 
   await Promise.allSettled(bulks.map(({ sent }) => sent));
 }
 
-/** An index created without the template would permanently have the wrong field types. */
+/**
+ * Waits until the index template exists. An index created without the template would permanently have the wrong field
+ * types.
+ */
 async function waitForTemplate(options: SearchSenderOptions): Promise<void> {
   const { client, templateEveryMs = TEMPLATE_EVERY_MS, signal, log } = options;
   const mayLog = createLogThrottle({ everyMs: LOG_EVERY_MS, now: () => performance.now() });

@@ -1,24 +1,34 @@
-/** Reads the body of an upload into memory that counts toward the bounds on requests in flight. */
+/**
+ * Reads upload bodies for the Sync storage service. The buffered bytes count toward the memory limit for in-flight
+ * requests.
+ */
 
 import type { IncomingMessage } from 'node:http';
 import { badRequest, StorageRefused } from '../errors.ts';
 import type { Slot } from '../in-flight.ts';
 import { LIMITS } from '../limits.ts';
 
-/** The largest body is 5,000 of the smallest TCP segments. In chunks of one byte it would block the event loop. */
+/**
+ * The maximum number of chunks per body. A maximum-size body needs 5,000 chunks even with the smallest TCP segments.
+ * Without a limit, a body sent in one-byte chunks would block the event loop.
+ */
 const PIECES_MAX = 20_000;
 
-/** About 1 ms of reading. */
+/** Body bytes to read per event loop iteration, which takes about 1 ms. */
 const ITERATION_BYTES_MAX = 262_144;
-/** Node buffers up to 128 KiB for a paused request, which no other bound counts. */
+/**
+ * The maximum number of paused requests. Node buffers up to 128 KiB for each, and no other limit covers that memory.
+ */
 const PAUSED_MAX = 32;
 
 /**
- * Limits the bytes of bodies that are read in one iteration of the event loop. Node reads up to 2 MB per connection in an
- * iteration but accepts only one connection, so ten large uploads would make a new client wait until all of them have arrived.
- * It is for rejected bodies and a user's parallel uploads. A single upload is not paced: the longer it takes, the likelier it is evicted.
- * @param afterPiece is called after each piece of a body
- * @returns a function that applies the limit to a request
+ * Throttles body reads per event loop iteration. In one iteration, Node reads up to 2 MB from each connection but
+ * accepts only one new connection. Without throttling, ten large uploads would delay a new client until all of them had
+ * finished.
+ * Use this for the bodies of rejected requests and for a user's parallel uploads. Do not throttle a user's only upload,
+ * because slower uploads are more likely to be evicted.
+ * @param afterPiece called after each chunk of a body
+ * @returns a function that throttles a request
  */
 export function createBodyPacing(afterPiece: () => void): (request: IncomingMessage) => void {
   const paused = new Set<IncomingMessage>();
@@ -37,7 +47,11 @@ export function createBodyPacing(afterPiece: () => void): (request: IncomingMess
   return (request) => void request.off('data', count).on('data', count);
 }
 
-/** @returns the body. Rejects with StorageRefused, also when the slot's request is ended; the rest of the body is then discarded. */
+/**
+ * Reads the entire request body.
+ * @throws StorageRefused if the body exceeds a limit, or if the request is aborted (`ended` resolves). The rest of the
+ * body is then discarded.
+ */
 export function readBody(
   request: IncomingMessage,
   { slot, ended }: { slot: Slot; ended: Promise<Error> },
@@ -45,7 +59,8 @@ export function readBody(
   const announced = Number(request.headers['content-length'] ?? LIMITS.max_request_bytes);
   if (announced > LIMITS.max_request_bytes) return Promise.reject(tooLarge());
   const { promise, resolve, reject } = Promise.withResolvers<Buffer<ArrayBuffer>>();
-  // One buffer that grows with what has arrived. `transfer` frees the old memory at once, without waiting for a garbage collection.
+  // Use a single buffer that grows as data arrives. `transfer` frees the old memory immediately, without waiting for
+  // garbage collection.
   let memory = new ArrayBuffer(0);
   let [length, pieces] = [0, 0];
   const take = (piece: Buffer) => {

@@ -60,6 +60,7 @@ export function readUpload(body: string, { type, collection }: { type: string; c
     }
     const size = payloadBytes(change);
     isFull ||= bytes + size > LIMITS.max_post_bytes;
+    // These failure reasons come from the Sync protocol, which calls a record a BSO (basic storage object).
     if (isFull) failed.set(id, 'retry bytes');
     else if (accepted.length === LIMITS.max_post_records) failed.set(id, 'retry bso');
     else {
@@ -133,8 +134,9 @@ function isAbsentOrWithin(value: unknown, min: number, max: number): value is nu
 }
 
 /**
- * Bounds the depth and the number of values before parsing: 2.5 MB of tiny values takes 0.5 s and 300 MB.
- * Text that is not JSON may pass; the parser rejects it. @throws StorageRefused 400
+ * Checks the nesting depth and the number of values before parsing, because parsing 2.5 MB of tiny values takes 0.5 s
+ * and 300 MB. Invalid JSON may pass this check, and is rejected by the parser later.
+ * @throws StorageRefused 400
  */
 function checkJsonShape(text: string): void {
   const tokens = /["[\]{},]/g;
@@ -151,7 +153,7 @@ function checkJsonShape(text: string): void {
     if (depth < 0) throw badRequest('the body is not JSON', 'invalidRecord');
     if (depth > BOUNDS.jsonDepth)
       throw badRequest(`the body is nested more than ${BOUNDS.jsonDepth} levels deep`, 'invalidRecord');
-    // A field has up to two strings.
+    // An object field counts as one value but can have two strings: its key and its value.
     if (Math.max(values, strings / 2) > BOUNDS.jsonValues)
       throw badRequest(`the body has more than ${BOUNDS.jsonValues} JSON values`, 'tooLarge');
   }

@@ -28,7 +28,8 @@ export function readListRequest(query: URLSearchParams): ListRequest {
     return value;
   };
   const offset = query.get('offset');
-  // The protocol's offsets are opaque, but Mozilla's server also takes a number of records. Ours never start with a digit.
+  // The protocol defines `offset` as an opaque cursor, but Mozilla's server also accepts a number of records to skip.
+  // The two cannot be confused, because this server's cursors never start with a digit.
   const isCount = COUNT.test(offset ?? '');
   const selection: Selection = {
     newer: time('newer'),

@@ -1,4 +1,4 @@
-/** Checks an upload against the user's quota and the bound on collections. */
+/** Checks a Sync upload against the user's storage quota and the maximum number of collections. */
 
 import { StorageRefused } from '../errors.ts';
 import { BOUNDS } from '../limits.ts';
@@ -15,15 +15,15 @@ import type { StorageServerOptions } from './routes.ts';
 interface QuotaQuestion {
   readonly target: UserCollection;
   readonly changes: readonly RecordChange[];
-  /** The batch that the changes are added to, and what it holds already. */
+  /** The batch that the changes are added to, with its current size. */
   readonly batch?: { readonly id: string; readonly size: BatchSize } | undefined;
-  /** Whether the changes become visible with this request. */
+  /** Whether this request commits the changes. False if more requests of the batch will follow. */
   readonly isLast: boolean;
 }
 
 /**
- * Checks the quota and reclaims disk space for an upload. It must run in the same per-user job as the write, so that
- * concurrent uploads cannot exceed the quota together.
+ * Checks the quota and reclaims disk space for an upload. Call it in the same serialized task as the write, so that a
+ * user's concurrent uploads cannot exceed the quota together.
  * @throws StorageRefused 403
  */
 export function* ensureQuota(options: StorageServerOptions, question: QuotaQuestion): Steps {
@@ -36,13 +36,13 @@ export function* ensureQuota(options: StorageServerOptions, question: QuotaQuest
     const stored = reader.storedBytes(target.uid) + added;
     if (stored > quotaBytes) {
       const replaced = reader.replacedBytes(target, changes, batch?.id);
-      // A user who is over a lowered quota may still change existing records.
+      // Allow writes that do not increase usage, so that a user can still update records after the quota is lowered.
       const isMore = !isLast || (batch === undefined ? 0 : bytesOnDisk(batch.size)) + added > replaced;
       if (isMore && stored - replaced > quotaBytes) throw overQuota('the user would be over the quota');
     }
   }
-  // A deleted collection frees its quota at once, but the disk only later. So each upload first removes as much as it adds, and an
-  // empty one removes something, too.
+  // Deleting a collection frees quota immediately, but its records stay on disk until they are cleaned up. To bound
+  // disk use, each upload first cleans up as many bytes as it adds. The minimum of 1 makes empty uploads clean up too.
   yield* cleaner.reclaim(target.uid, Math.max(added, 1));
 }
 

@@ -1,4 +1,7 @@
-/** Routes that read a single record or list a collection. */
+/**
+ * Sync storage routes that read a single record or list a collection. The generators yield between database pages, so
+ * that other users' requests can run.
+ */
 
 import { Readable } from 'node:stream';
 import type { FastifyRequest } from 'fastify';
@@ -18,7 +21,7 @@ const FORMATS = {
 } as const;
 const NO_RECORDS: Page = { records: [], next: undefined };
 
-/** Reads the page of a selection that follows a position. */
+/** Reads the next page of matching records, starting after the given position. */
 type ReadPage = (after: Position | undefined, options: PageOptions) => Page;
 
 export function readingRoutes({ reader, report }: RouteOptions): UserRoutes {
@@ -46,8 +49,8 @@ export function readingRoutes({ reader, report }: RouteOptions): UserRoutes {
       const isEmpty = limit === 0 || (skip > 0 && after === undefined);
       const last = isEmpty ? undefined : yield* lastWithin(read, after, limit);
       if (last !== undefined) reply.header('x-weave-next-offset', writeOffset(last));
-      // Stop at the advertised offset even if records expire or change meanwhile. Otherwise the next page would repeat
-      // some.
+      // Stop at the offset sent in the header, even if records expire or change during streaming. Otherwise the
+      // client's next request would return some records again.
       const list = createList(isEmpty ? () => NO_RECORDS : readUntil(last), { after, limit, isFull, type });
       const first = list.next();
       reply.header(LAST_MODIFIED, timeText(lastModified)).type(type);
@@ -63,7 +66,10 @@ export function readingRoutes({ reader, report }: RouteOptions): UserRoutes {
   };
 }
 
-/** @returns the position of the record that is `count` places after a position; undefined if there are fewer */
+/**
+ * Advances `count` records from `start`.
+ * @returns the position of the last of those records, or undefined if there are fewer than `count`
+ */
 function* seek(read: ReadPage, start: Position | undefined, count: number): Steps<Position | undefined> {
   let [after, left] = [start, count];
   for (;;) {
@@ -74,7 +80,10 @@ function* seek(read: ReadPage, start: Position | undefined, count: number): Step
   }
 }
 
-/** @returns the position of the last record within the limit; undefined if the limit leaves none out */
+/**
+ * Finds the cursor for the client's next request.
+ * @returns the position of the last record within the limit, or undefined if no records follow it
+ */
 function* lastWithin(
   read: ReadPage,
   after: Position | undefined,

@@ -24,7 +24,7 @@ export interface RouteOptions extends StorageServerOptions {
   readonly report: ReportFailure;
 }
 
-/** A request that was authenticated and admitted. */
+/** A request that has passed authentication and admission control. `slot` tracks its share of the in-flight limits. */
 export interface UserRequest {
   readonly uid: number;
   readonly slot: Slot;

@@ -1,4 +1,7 @@
-/** Routes that write and delete records. */
+/**
+ * Sync storage routes that write and delete records. The generators yield between database steps, so that other users'
+ * requests can run.
+ */
 
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { badRequest, NoSuchRecord, unavailable } from '../errors.ts';
@@ -73,6 +76,7 @@ export function writingRoutes(options: RouteOptions): UserRoutes {
       return sendDeletionResult(reply, time);
     },
     'DELETE /storage': deleteAll,
+    // The empty path is the user's endpoint itself.
     'DELETE ': deleteAll,
   };
 

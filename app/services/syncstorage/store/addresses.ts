@@ -1,6 +1,6 @@
 /**
- * Stores this storage node's public addresses. Former addresses are kept until the box has migrated its users to the
- * current one.
+ * Stores this storage node's public URLs ("addresses"). After the URL changes, former URLs are kept until all users
+ * have been migrated to the current URL.
  */
 
 import type { DatabaseSync } from 'node:sqlite';
@@ -19,7 +19,11 @@ export function readAddresses(database: DatabaseSync): readonly string[] {
     .map(({ address }) => String(address));
 }
 
-/** Records the target address of a move without making it current. @returns all addresses, with the current one last */
+/**
+ * Records the URL that the node is about to move to. The row gets the lowest rowid, so that it does not become the
+ * current address yet.
+ * @returns all addresses, with the current address last
+ */
 export function announceAddress(database: DatabaseSync, address: string): readonly string[] {
   database
     .prepare('INSERT OR IGNORE INTO addresses (rowid, address) SELECT ifnull(min(rowid), 1) - 1, ? FROM addresses')

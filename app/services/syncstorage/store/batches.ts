@@ -1,9 +1,10 @@
 /**
- * Batch uploads, which span several requests and stay invisible until they are committed. A batch's states are:
- * - `open`: it accepts records and can be committed.
- * - `filling`: a request is being added in several steps. An interruption leaves the batch unusable.
- * - `committed`: see commits.ts.
- * - `discarded`: the cleaner is deleting it.
+ * Sync batch uploads, which span several requests and stay invisible until they are committed. A batch's states are:
+ * - `open`: the batch accepts records and can be committed.
+ * - `filling`: one request's records are being added in several transactions. An interruption leaves the batch
+ * unusable.
+ * - `committed`: the records are being copied into their collection (see commits.ts).
+ * - `discarded`: the background cleaner is deleting the batch.
  */
 
 import { randomBytes } from 'node:crypto';
@@ -16,9 +17,12 @@ export const BATCH_LIFETIME = 2 * 360_000;
 
 /** Table and index overhead per record. It counts toward the quota, so that empty records cannot fill the disk. */
 export const RECORD_BYTES = 200;
-/** `RECORD_BYTES` covers an id of this length. The schema's triggers have the same number. */
+/** The id length that is included in `RECORD_BYTES`. The schema's triggers hard-code the same number. */
 export const SHORT_ID_BYTES = 16;
-/** Disk cost of each additional id byte. The id is stored in the table and three indexes, whose pages are not full. */
+/**
+ * Disk bytes charged for each id byte beyond `SHORT_ID_BYTES`. An id is stored four times (in the table and three
+ * indexes), in partly filled pages.
+ */
 export const ID_BYTE_COST = 5;
 
 /** A partial update of a record. Undefined fields are left unchanged. */
@@ -40,7 +44,7 @@ export interface BatchSize {
   readonly records: number;
   /** Total payload size. */
   readonly bytes: number;
-  /** The total by which ids exceed `SHORT_ID_BYTES`. */
+  /** The number of id bytes beyond `SHORT_ID_BYTES`, summed over all records. */
   readonly idBytes: number;
 }
 
@@ -99,7 +103,8 @@ export function createBatches(database: DatabaseSync, now: () => number): Batche
     sizeOf: (batch, { uid, collection }) =>
       findBatch.get(batch, uid, collection, now() - BATCH_LIFETIME) as BatchSize | undefined,
     *add(batch, changes) {
-      // A small request is still a long write if it changes large records that the batch already has.
+      // Size each transaction by the existing payloads that it rewrites. Even a small request is slow if it updates
+      // large records in the batch.
       const left = changes.map((change) => ({ change, bytes: Number(earlier.get(batch, change.id)?.['bytes'] ?? 0) }));
       while (left.length > 0) {
         const step = left.splice(0, firstStepOf(left).length).map(({ change }) => change);

@@ -1,6 +1,8 @@
 /**
- * Moves large checkpoints off the event loop. SQLite checkpoints the write-ahead log (WAL) inside a commit, which is short while the WAL is.
- * But the WAL grows for as long as a backup holds its snapshot, and the first commit after the backup would copy all of it.
+ * Runs large SQLite checkpoints in a worker thread.
+ * SQLite normally checkpoints the write-ahead log (WAL) during a commit, which is fast while the WAL is small. However,
+ * the WAL grows for as long as a backup holds a read snapshot. The first commit after the backup would then block the
+ * event loop to copy the entire WAL.
  */
 
 import { fsync, openSync, statSync } from 'node:fs';
@@ -9,19 +11,27 @@ import { Worker } from 'node:worker_threads';
 import type { Log } from '../../../platform/log.ts';
 import { WAL_SIZE_LIMIT_BYTES } from './database.ts';
 
-/** SQLite's default: 4 MiB. */
+/** The WAL size at which a commit runs a checkpoint. This is SQLite's default of 4 MiB. */
 const INLINE_PAGES = 1000;
-/** With a larger backlog (16 MiB), a thread takes over. It exists only then, because it costs about 10 MB. */
+/**
+ * The backlog (16 MiB) above which a worker thread runs the checkpoint. The thread is started on demand, because it
+ * uses about 10 MB.
+ */
 const BACKLOG_PAGES_MAX = 4096;
-/** Truncation blocks the event loop for 1 ms per MiB, and several times as long if the file system discards the blocks. */
+/**
+ * How much the WAL file is truncated at a time. Truncation blocks the event loop for 1 ms per MiB, or several times
+ * longer if the file system discards (TRIMs) freed blocks.
+ */
 const SHRINK_BYTES = 4_194_304;
 const CHECK_EVERY_MS = 250;
 const FLUSH_EVERY_MS = 5;
 const RETRY_MS = 10_000;
 
 /**
- * A passive checkpoint blocks neither readers nor the writer. If commits arrive meanwhile, SQLite leaves the copied pages unflushed, and the next
- * checkpoint on the event loop would wait for all of them. Source text, so that the release needs no further bundle.
+ * The worker thread's code. It is inlined as a string so that the release needs no extra bundle.
+ * A passive checkpoint blocks neither readers nor the writer. The worker calls fsync itself, because SQLite skips the
+ * fsync if commits arrive during the checkpoint. The next checkpoint on the event loop would then have to flush all
+ * copied pages.
  */
 const THREAD_SOURCE = `
   const { workerData } = process.getBuiltinModule('node:worker_threads');
@@ -38,12 +48,15 @@ const THREAD_SOURCE = `
   };
   run();`;
 
-/** Checkpoints now, unless that would take longer than a commit's own checkpoint. @returns whether the database file is up to date */
+/**
+ * Runs a checkpoint now, unless the backlog is larger than that of a normal automatic checkpoint.
+ * @returns whether the database file is up to date
+ */
 export function checkpointIfShort(database: DatabaseSync): boolean {
   return backlogOf(database, 'NOOP') <= INLINE_PAGES && backlogOf(database, 'PASSIVE') === 0;
 }
 
-/** @returns the pages of the WAL that are not in the database file afterwards */
+/** Runs a checkpoint and returns the number of WAL pages still to be copied. The `NOOP` mode only measures. */
 function backlogOf(database: DatabaseSync, mode: 'NOOP' | 'PASSIVE'): number {
   const status = database.prepare(`PRAGMA wal_checkpoint(${mode})`).get();
   return Number(status?.['log']) - Number(status?.['checkpointed']);
@@ -65,11 +78,14 @@ export function startCheckpoints(database: DatabaseSync, log: Log): { stop(): Pr
     database.exec(`PRAGMA journal_size_limit = ${Math.max(WAL_SIZE_LIMIT_BYTES, size - SHRINK_BYTES)}`);
     if (thread !== undefined) return;
     if (backlogOf(database, 'NOOP') > BACKLOG_PAGES_MAX) startThread();
-    // SQLite truncates the WAL in the first commit after a complete checkpoint.
+    // Commit a dummy write, because SQLite truncates the WAL only in the first commit after a complete checkpoint.
     else if (size > WAL_SIZE_LIMIT_BYTES + SHRINK_BYTES && backlogOf(database, 'PASSIVE') === 0)
       database.exec('INSERT OR REPLACE INTO probe (id, filler) VALUES (1, randomblob(16))');
   };
-  /** Flushes while the thread copies. One large flush at the end would occupy the disk, and every commit would wait behind it. */
+  /**
+   * Calls fsync repeatedly while the worker copies pages. One large fsync at the end would saturate the disk and delay
+   * every commit.
+   */
   const flushWhileCopying = () =>
     fsync(descriptor, (error) => {
       if (error !== null) fail(error);

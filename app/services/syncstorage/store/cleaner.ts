@@ -13,23 +13,26 @@ import { firstStepOf, inTransaction, STEP_RECORDS, type Steps } from './steps.ts
 
 /** Pages to release per incremental vacuum. SQLite searches its freelist for each page. */
 const VACUUM_PAGES_PER_STEP = 64;
-/** 2 MiB. The next checkpoint truncates all released pages, and blocks the event loop in proportion to their number. */
+/**
+ * The maximum number of pages (2 MiB) to release between checkpoints. A checkpoint truncates all released pages, and
+ * blocks the event loop in proportion to their number.
+ */
 const TRUNCATED_PAGES_MAX = 512;
 /** Delay between steps, which gives requests priority. */
 const PAUSE_MS = 20;
 const CLEANUP_INTERVAL_MS = 60_000;
 /**
- * Cleanup is postponed above this event loop utilization, or it would use up the gaps that long requests leave for
- * other users.
+ * Cleanup is postponed above this event loop utilization. Long requests pause so that other users can be served, and
+ * cleanup must not fill those pauses.
  */
 const BUSY_UTILIZATION = 0.5;
-/** Ensures that cleanup still progresses under constant load. */
+/** The maximum number of consecutive postponements, so that cleanup still progresses under constant load. */
 const POSTPONEMENTS_MAX = 25;
 
 export interface Cleaner {
   /** Runs one cleanup step. @returns whether more work may remain */
   clean(): boolean;
-  /** Removes the records of a user's deleted collections until that many bytes of quota are freed, or none is left. */
+  /** Removes the records of a user's deleted collections until `bytes` bytes are freed or no such records remain. */
   reclaim(uid: number, bytes: number): Steps;
 }
 
@@ -71,7 +74,8 @@ export function createCleaner(database: DatabaseSync, now: () => number): Cleane
   const deletedOfAnyUser = database.prepare('SELECT number FROM deletedCollections LIMIT 1');
   const deletedOfUser = database.prepare('SELECT number FROM deletedCollections WHERE uid = ? LIMIT 1');
   const forgetCollection = database.prepare('DELETE FROM deletedCollections WHERE number = ?');
-  // A committed batch may extend the life of a record that has expired since the commit.
+  // The expiry cutoff is the current time, or the commit time of the oldest batch that is not yet applied. That batch
+  // may extend the TTL of a record that has expired since the commit.
   const expiryTime = database.prepare(
     "SELECT min(?1, ifnull(min(committedAt), ?1)) AS time FROM batches WHERE state = 'committed'",
   );
@@ -102,7 +106,7 @@ export function createCleaner(database: DatabaseSync, now: () => number): Cleane
   let pagesToTruncate = 0;
   const shrinkFile = () => {
     if (pagesToTruncate >= TRUNCATED_PAGES_MAX) {
-      // While a backup prevents the checkpoint, shrinking waits for the next round of cleaning.
+      // If a running backup blocks the checkpoint, try again in the next cleanup run.
       if (!checkpointIfShort(database)) return false;
       pagesToTruncate = 0;
       return true;
@@ -131,7 +135,10 @@ export function createCleaner(database: DatabaseSync, now: () => number): Cleane
   };
 }
 
-/** @returns a function that deletes one step of matching rows, and returns their bytes as the quota counts them */
+/**
+ * Returns a function that deletes as many matching rows as fit in one step. The function reports the bytes freed,
+ * measured as for the quota.
+ */
 function prepareDeletion(database: DatabaseSync, table: string, where: string) {
   const find = database.prepare(
     `SELECT rowid AS row, ifnull(octet_length(payload), 0) + ${RECORD_BYTES} + ${ID_BYTE_COST} * max(0, length(id) - ${SHORT_ID_BYTES}) AS bytes

@@ -1,20 +1,21 @@
 /**
- * Applies committed batches to the records, one short transaction at a time.
+ * Copies committed Sync batches into the `records` table, one short transaction at a time.
  *
- * A batch is committed by the one transaction that marks it and assigns its time. From then on it is only rolled forward, also after a
- * crash. It is atomic because nothing reads a user's records before that user's committed batch is applied: requests apply it first,
- * and so does `openRecords`, through which a restore reads a snapshot.
+ * The commit itself is a single transaction that sets the batch's state and timestamp. After that, the batch is always
+ * rolled forward, even after a crash. The batch appears atomic because every reader finishes applying it first.
+ * Requests do so before they access the user's records, and a restore does so when it opens a snapshot with
+ * `openRecords`.
  */
 
 import type { DatabaseSync } from 'node:sqlite';
 import { firstStepOf, inTransaction, STEP_RECORDS } from './steps.ts';
 
-/** The `ttl` of a batch record that deletes the stored record. Clients cannot send a negative one. */
+/** A sentinel `ttl` that marks a batch record as a deletion. Clients cannot send a negative ttl. */
 export const DELETION_TTL = -1;
 
 /**
- * An expired record counts as absent, so a partial update must not revive its other fields. Expiry uses the wall clock
- * (?1), as reads do. The change's timestamp can be later if the clock was set back.
+ * An expired record counts as absent, so a partial update must not revive its other fields. Like reads, this check uses
+ * the wall clock (parameter ?1) rather than the write's timestamp, which can be later if the clock was set back.
  */
 const IS_EXPIRED = 'coalesce(records.expires <= ?1, 0)';
 const kept = (field: string) => `${field} = coalesce(excluded.${field}, iif(${IS_EXPIRED}, NULL, records.${field}))`;
@@ -22,7 +23,10 @@ const kept = (field: string) => `${field} = coalesce(excluded.${field}, iif(${IS
 const UPDATE = `ON CONFLICT (collection, id) DO UPDATE SET ${['payload', 'sortindex', 'expires'].map(kept).join(', ')},
   modified = iif(excluded.payload IS NULL AND excluded.sortindex IS NULL AND NOT ${IS_EXPIRED}, records.modified, excluded.modified)`;
 
-/** @param source yields collection, id, modified, sortindex, expires and payload; ?1 must be the clock */
+/**
+ * Builds the upsert statement for records. Bind the wall-clock time to ?1.
+ * @param source a SELECT or VALUES clause that yields collection, id, modified, sortindex, expires and payload
+ */
 export function upsertSql(source: string): string {
   return `INSERT INTO records (collection, id, modified, sortindex, expires, payload) ${source} ${UPDATE}`;
 }
@@ -42,7 +46,10 @@ interface BatchRow {
   readonly bytes: number;
 }
 
-/** @returns a function that applies one step of a committed batch of a user, or of any user, and returns false if there is none */
+/**
+ * Returns a function that applies the next part of a committed batch. If `uid` is given, only that user's batch is
+ * considered. The function returns false if no batch remains to be applied.
+ */
 export function prepareCommitStep(database: DatabaseSync): (uid?: number) => boolean {
   const committed = `SELECT id AS batch, number AS collection, committedAt, batches.modified
     FROM batches INDEXED BY committedBatches CROSS JOIN collections ON collections.uid = batches.uid AND name = batches.collection

@@ -60,7 +60,8 @@ const MIGRATIONS: readonly string[] = [
   CREATE TABLE batchRecords (
     batch TEXT NOT NULL, id TEXT NOT NULL, sortindex INTEGER, ttl INTEGER, payload TEXT, PRIMARY KEY (batch, id)
   ) STRICT;`,
-  // batches.ts describes the states of a batch. `idBytes` is the total by which ids exceed 16 bytes. The health check writes to `probe`.
+  // batches.ts describes the states of a batch. `idBytes` sums the bytes of each record id beyond the first 16. The
+  // health check writes to `probe`.
   `CREATE TABLE probe (id INTEGER PRIMARY KEY, filler BLOB NOT NULL) STRICT;
   ALTER TABLE batches ADD COLUMN state TEXT NOT NULL DEFAULT 'open';
   ALTER TABLE batches ADD COLUMN committedAt INTEGER;

@@ -1,4 +1,4 @@
-/** Checks that the records file can be written, for `/__heartbeat__`. */
+/** The Sync storage service's health check (`/__heartbeat__`), which verifies that the SQLite database is writable. */
 
 import { statfsSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -7,11 +7,11 @@ import { LIMITS } from '../limits.ts';
 
 const MIB = 1_048_576;
 /**
- * Free space for the largest upload in both the write-ahead log and the file. Small writes reuse the log, and succeed
- * on a full disk.
+ * The required free disk space: enough for the largest upload in both the write-ahead log and the database file. A test
+ * write cannot detect a full disk, because small writes reuse space in the log.
  */
 const FREE_BYTES_MIN = 8 * MIB;
-/** Limits the fsync calls that anonymous callers of the health check can cause. */
+/** The minimum interval between test writes. It limits the fsync calls that anonymous callers can trigger. */
 const PROBE_EVERY_MS = 5000;
 /** SQLITE_READONLY, SQLITE_IOERR and SQLITE_FULL. */
 const DISK_ERRORS = [8, 10, 13];
@@ -20,14 +20,17 @@ const PRIMARY_CODE_MASK = 0xff;
 export interface StorageHealth {
   /** @throws an error whose `publicReason` says why uploads would fail */
   check(): void;
-  /** Reports the error of a request. After a disk error, checks fail until a write as large as the largest upload succeeds. */
+  /**
+   * Records an error from a request. After a disk error, `check` fails until a test write of the maximum upload size
+   * succeeds.
+   */
   noteFailure(error: unknown): void;
 }
 
 interface HealthOptions {
-  /** ms */
+  /** A clock in ms. */
   readonly now: () => number;
-  /** Bytes available in a folder's file system. */
+  /** Returns the bytes available in a directory's file system. */
   readonly freeBytes?: (folder: string) => number;
 }
 
@@ -44,9 +47,9 @@ export function createStorageHealth(database: DatabaseSync, options: HealthOptio
         throw unhealthy('the disk is full', `${file}: ${free} bytes are free, ${FREE_BYTES_MIN} are required`);
       if (!hasFailed && now() - probedAt < PROBE_EVERY_MS) return;
       try {
-        // A disk quota or a file size limit does not show in the free space.
+        // After a failure, test a full-size write, because free space does not reflect disk quotas or file size limits.
         if (hasFailed) write.run(LIMITS.max_request_bytes);
-        // Random bytes: SQLite skips a write that changes nothing.
+        // The probe writes random bytes, because SQLite skips a write that changes nothing.
         write.run(16);
       } catch (cause) {
         hasFailed = true;

@@ -1,4 +1,7 @@
-/** Reads a collection in order, one bounded page at a time. A page starts with an index seek, so a whole list takes linear time. */
+/**
+ * Reads a Sync collection with keyset pagination. Each page is limited in size and starts with an index seek, so
+ * reading an entire collection takes linear time.
+ */
 
 import type { DatabaseSync, StatementSync } from 'node:sqlite';
 
@@ -39,7 +42,7 @@ export interface PageOptions {
 }
 
 export interface Page {
-  /** May be empty although more follow. */
+  /** May be empty even if later pages have records. */
   readonly records: readonly StoredRecord[];
   /** Where the next page starts. Undefined when the selection is known to have no more records. */
   readonly next: Position | undefined;
@@ -50,6 +53,7 @@ interface Entry {
   readonly id: string;
   /** The sort value. */
   readonly value: number;
+  /** 1 if the record is unexpired and within the requested time range. */
   readonly matches: 0 | 1;
 }
 
@@ -70,7 +74,8 @@ export function preparePages(
   const whole = database.prepare(
     "SELECT id, modified, sortindex, ifnull(payload, '') AS payload FROM records WHERE rowid = ?",
   );
-  // Twelve forms: three orders, with or without ids, and two ranges.
+  // A cache of prepared statements. There are at most twelve: three sort orders, with or without ids, and two range
+  // queries.
   const statements = new Map<string, StatementSync>();
   const prepared = (sql: string) => {
     const known = statements.get(sql) ?? database.prepare(sql);
@@ -79,8 +84,9 @@ export function preparePages(
   };
 
   /**
-   * Two plain ranges: the rest of the entries with the position's value, then the other values. Given a row-value comparison, or two
-   * bounds on one side, SQLite may seek by the weaker bound and scan from there.
+   * Scans the index entries after the cursor with two queries: first the ties on the cursor's sort value, then all
+   * later sort values. A single query would need a row-value comparison or two bounds on the same side. SQLite may then
+   * seek to the looser bound and scan from there.
    */
   function* entriesOf(collection: number, selection: Selection): Generator<Entry> {
     const { ids, newer = LOWEST, older = HIGHEST, order, after } = selection;
@@ -107,7 +113,7 @@ export function preparePages(
     yield* others.iterate({ ...common, low, high }) as Iterable<unknown> as Iterable<Entry>;
   }
 
-  // Payloads are read apart from the entries, or sorting a list of ids would hold all of them in memory.
+  // Read each payload with a separate query. Otherwise a query by ids would hold all payloads in memory while sorting.
   const recordOf = ({ row, id }: Entry, withPayloads: boolean) =>
     (withPayloads ? whole.get(row) : { id, modified: 0, sortindex: null, payload: '' }) as unknown as StoredRecord;
 
@@ -129,7 +135,7 @@ export function preparePages(
   };
 }
 
-/** Ids are ASCII, so JavaScript orders them as SQLite does. */
+/** Whether an entry sorts after `until`. Ids are ASCII, so JavaScript and SQLite order them the same way. */
 function isPastEnd({ value, id }: Entry, { until, order }: Selection): boolean {
   if (until === undefined || (value === until[0] && id === until[1])) return false;
   return SORTS[order].isRising === (value === until[0] ? id > until[1] : value > until[0]);

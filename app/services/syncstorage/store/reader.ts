@@ -30,7 +30,7 @@ export interface StorageReader {
   storedBytes(uid: number): number;
   /** The bytes that the changes and their batch would free by replacing stored records. */
   replacedBytes(target: UserCollection, changes: readonly RecordChange[], batch: string | undefined): number;
-  /** Reads matching records up to the limit or the size of one step. */
+  /** Reads one page of matching records. A page can end before `limit` is reached, to keep the query short. */
   page(target: UserCollection, selection: Selection, options: PageOptions): Page;
 }
 
@@ -58,7 +58,7 @@ export function createStorageReader(database: DatabaseSync, now: () => number): 
        SELECT bytes, records, idBytes FROM collections WHERE uid = ?1
        UNION ALL SELECT bytes, records, idBytes FROM batches WHERE uid = ?1)`,
   );
-  // A record that is both in the batch and in the request is replaced once.
+  // GROUP BY counts a record once even if it is in both the batch and the request.
   const replaced = database.prepare(
     `SELECT total(${RECORD_BYTES} + ${ID_BYTE_COST} * max(0, length(id) - ${SHORT_ID_BYTES})
        + iif(hasPayload, ifnull(octet_length(payload), 0), 0)) AS bytes

@@ -1,17 +1,19 @@
 /**
- * Stores the uids of replaced users and deleted accounts, whose uploads are rejected until all their tokens have
- * expired.
+ * Stores revoked storage uids. A uid is revoked when its account is deleted or its user gets a new uid. Uploads to a
+ * revoked uid are rejected until all its tokens have expired.
  */
 
 import type { DatabaseSync } from 'node:sqlite';
 import { inTransaction } from './database.ts';
 
-/** The maximum token lifetime plus two hours for clock skew, in hundredths of a second. */
+/**
+ * How long a revocation is stored, in hundredths of a second: the maximum token lifetime plus two hours for clock skew.
+ */
 const REMEMBERED = (86_400 + 7200) * 100;
 
 export interface RevokedUsers {
   has(uid: number): boolean;
-  /** Also expires the users' open batches, which can no longer be committed. */
+  /** Revokes the uids and expires their open batches. */
   add(uids: readonly number[]): void;
 }
 

@@ -1,16 +1,25 @@
-/** Transactions, and the size of one step: SQLite calls block the event loop, so long work is split into short steps. */
+/**
+ * Helpers for splitting long database work into short transactions ("steps"), because SQLite calls block the event
+ * loop.
+ */
 
 import type { DatabaseSync } from 'node:sqlite';
 
-/** Work that yields between its steps, where other users can be served. No transaction or statement is open at a `yield`. */
+/**
+ * A generator that yields between steps, so that other users' requests can run. No transaction or statement may be open
+ * at a `yield`.
+ */
 export type Steps<Result = void> = Generator<void, Result, void>;
 
-/** Records that one step writes or deletes. Each can change a page in every index. */
+/** The maximum number of records that one step writes or deletes. Each record can dirty a page in every index. */
 export const STEP_RECORDS = 250;
-/** Payload bytes after which a step ends. SQLite reads a whole payload to delete its record, or to change any field of it. */
+/**
+ * A step ends once it has processed this many payload bytes. SQLite reads a record's entire payload to delete the
+ * record or update any field.
+ */
 export const STEP_BYTES = 1_048_576;
 
-/** @returns the leading rows that fit in one step; at least one, if there is any */
+/** Returns the leading rows that fit in one step. The first row is always included. */
 export function firstStepOf<Row extends { readonly bytes: number }>(rows: readonly Row[]): readonly Row[] {
   let bytes = 0;
   const last = rows.findIndex((row) => {
@@ -20,7 +29,7 @@ export function firstStepOf<Row extends { readonly bytes: number }>(rows: readon
   return last < 0 ? rows : rows.slice(0, last + 1);
 }
 
-/** Runs statements that take effect together, or not at all. */
+/** Runs `statements` in a transaction, and rolls back if it throws. */
 export function inTransaction<Value>(database: DatabaseSync, statements: () => Value): Value {
   database.exec('BEGIN IMMEDIATE');
   try {
@@ -28,7 +37,7 @@ export function inTransaction<Value>(database: DatabaseSync, statements: () => V
     database.exec('COMMIT');
     return value;
   } catch (error) {
-    // SQLite rolls back by itself when a disk is full or fails.
+    // After a disk-full or I/O error, SQLite may already have rolled back.
     if (database.isTransaction) database.exec('ROLLBACK');
     throw error;
   }

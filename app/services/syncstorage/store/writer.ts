@@ -6,8 +6,9 @@ import { DELETION_TTL, prepareCommitStep, upsertSql } from './commits.ts';
 import { inTransaction, STEP_BYTES, type Steps } from './steps.ts';
 
 /**
- * Each write is durable when it returns its timestamp, in hundredths of a second since the epoch. A write that is too
- * large for one step is stored as a committed batch, so run `finish` before accessing the user's records again.
+ * Each write is durable on return, and returns its timestamp in hundredths of a second since the epoch. A write that is
+ * too large for one short transaction is stored as a committed batch and applied later. Call `finish` to apply that
+ * batch before accessing the user's records again.
  */
 export interface StorageWriter {
   /** Inserts or updates records. */
@@ -25,6 +26,7 @@ export interface StorageWriter {
 interface Change {
   /** The wall-clock time, from which expiry is computed. */
   readonly clock: number;
+  /** The write's `modified` timestamp, which is later than all of the user's earlier writes. */
   readonly time: number;
 }
 
@@ -61,8 +63,8 @@ export function createStorageWriter(database: DatabaseSync, now: () => number): 
   const applyStep = prepareCommitStep(database);
   const committedUsers = database.prepare("SELECT uid FROM batches WHERE state = 'committed'");
   /**
-   * Users who may have a committed batch. This saves a query for all other users, and is safe because there is only one
-   * writer.
+   * Users who may have a committed batch that is not fully applied. The set saves a query for all other users. It is
+   * reliable because this process is the only writer.
    */
   const unfinished = new Set(committedUsers.all().map(({ uid }) => Number(uid)));
 
@@ -80,7 +82,8 @@ export function createStorageWriter(database: DatabaseSync, now: () => number): 
     const change = changeOf(target.uid);
     const { number, bytes } = touch(target, change);
     const touchedBytes = () => Number(storedBytes.get(number, JSON.stringify(changes.map(({ id }) => id)))?.['bytes']);
-    // A small request can change or delete 100 stored records of 2.5 MiB each.
+    // Even a small request can rewrite or delete 100 stored records of 2.5 MiB each. Convert such a write to a batch,
+    // which is applied in short steps.
     if (changes.length > 1 && bytes > STEP_BYTES && touchedBytes() > STEP_BYTES) {
       const batch = batches.start(target);
       fillBatch(batch, changes);

@@ -21,7 +21,7 @@ export interface Issuers {
 }
 
 export interface IssuersOptions {
-  /** URLs of issuers that may sign for any address, by host. */
+  /** URLs of issuers that may certify users of any domain, keyed by host. */
   readonly trusted: ReadonlyMap<string, string>;
   /** Preconfigured keys of issuers without a support document, by host. Each is trusted only for its own users. */
   readonly known: ReadonlyMap<string, readonly string[]>;
@@ -52,7 +52,7 @@ const supportDocument = z.object({
 
 interface Published {
   readonly keys: readonly string[];
-  /** The host to which this one delegates its users. */
+  /** The host to which this issuer delegates its users. */
   readonly authority: string | undefined;
 }
 

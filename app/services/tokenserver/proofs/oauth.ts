@@ -15,7 +15,10 @@ import { createPublishedKeys } from './published-keys.ts';
 const VERIFY_TIMEOUT_MS = 5000;
 /** Limits concurrent remote verifications, because an attacker can send any number of made-up tokens. */
 const MAX_CONCURRENT_VERIFICATIONS = 64;
-/** More than any client clock skew. A future key timestamp would lock out clients with the real key until that time. */
+/**
+ * How far in the future the X-KeyID timestamp may be. This exceeds any client clock skew. Storing a future timestamp
+ * would lock out the user's other clients until that time.
+ */
 const MAX_KEY_FUTURE_MS = 86_400_000;
 const CACHE_SIZE = 10_000;
 const CACHE_TTL_MS = 300_000;
@@ -28,7 +31,7 @@ interface OAuthOptions {
    * made-up tokens cannot get this service blocked by our own firewall. If undefined, tokens may have any format.
    */
   readonly issuer?: string | undefined;
-  /** The host in user addresses, the same as in BrowserID assertions. */
+  /** The host part of user names (`UID@HOST`), the same as in BrowserID assertions. */
   readonly usersHost: string;
   readonly agent: Dispatcher;
   /** ms since the epoch */
@@ -88,7 +91,7 @@ export function createOAuthAuthenticator(
     if (keyId === undefined) throw new TokenRefused('MISSING_KEY_ID', { reason: 'no X-KeyID' });
     if (keyId.keysChangedAt > BigInt(now() + MAX_KEY_FUTURE_MS))
       throw new TokenRefused('INVALID_CREDENTIALS', { reason: 'X-KeyID has a time of more than a day in the future' });
-    // The client controls X-KeyID, and a future timestamp would lock out clients with the real key.
+    // The client controls X-KeyID, so its timestamp must match the signed claim in the token.
     if (
       keysChangedAt !== undefined &&
       parseNumericClaim(keysChangedAt, 'INVALID_KEYS_CHANGED_AT') !== keyId.keysChangedAt

@@ -48,8 +48,8 @@ ${main}
 }
 
 /**
- * Not `type="email"`, because some browsers reject or convert non-ASCII input there, and a different spelling derives a
- * different authPW.
+ * Attributes for email inputs. They avoid `type="email"`, because some browsers then reject or convert non-ASCII input.
+ * The address salts the password hash, so it must stay exactly as typed.
  */
 const ADDRESS = 'type="text" inputmode="email" autocomplete="username" autocapitalize="none" spellcheck="false"';
 

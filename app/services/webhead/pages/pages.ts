@@ -98,7 +98,8 @@ export function registerPages(
             .header('vary', 'origin, accept')
             .send(versionText(readReleaseVersion())),
     );
-  // Firefox resolves other pages relative to that URL, which replaces its last path segment.
+  // Firefox resolves these pages relative to the public URL. With `https://host/accounts`, it requests `/settings`
+  // instead of `/accounts/settings`, so serve both.
   const paths = rootAndPrefix(publicUrl).flatMap((root) => ACCOUNT_PATHS.map((path) => root + path));
   for (const path of new Set(paths)) if (!roots.has(path)) app.get(path, account);
   app.get(base, async (_request, reply) => reply.redirect(`${base}/`, 302));

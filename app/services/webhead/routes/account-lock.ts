@@ -34,6 +34,7 @@ function lock(service: WebheadService): Route {
       await withPassword(service, { email, authPW, signal, requester: context }, (credentials) =>
         writer
           .lockAccount({ ...credentials, request: context })
+          // `withPassword` treats `locked` as an error, but here it means success.
           .then((result) => (result.outcome === 'locked' ? { outcome: 'done' } : result)),
       );
       return {};

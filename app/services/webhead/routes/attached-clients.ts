@@ -74,6 +74,7 @@ function describeEntry(
   entry: readonly SessionRecord[],
   { callerId, deviceOf, clients }: Listing,
 ): z.input<typeof attachedClient> {
+  // Prefer the caller's session, then a credential with a device.
   const rank = ({ storedId }: SessionRecord) => 2 * Number(storedId === callerId) + Number(deviceOf.has(storedId));
   const ranked = entry.toSorted((left, right) => rank(right) - rank(left));
   const session = ranked.find(({ clientId }) => clientId === null);
@@ -115,8 +116,8 @@ function destroyClient(service: WebheadService): Route {
     errors: ['INVALID_PARAMETER'],
     handle: ({ live, body: { sessionTokenId, refreshTokenId }, proof, context }) =>
       withSignOutNotices(service, live, async () => {
-        // Send both ids, because an older dbwriter revokes only the id that it receives. The session goes last, since
-        // it may be the caller's.
+        // Send both ids, because an older dbwriter revokes only the id that it receives. Revoke the session last,
+        // because it may be the session that authenticates this request.
         for (const storedId of [refreshTokenId, sessionTokenId].filter((one) => one != null)) {
           const { outcome } = await service.writer.endSession({ proof, storedId, request: context });
           if (outcome === 'invalid-token') throw serviceError('INVALID_TOKEN');

@@ -28,7 +28,8 @@ function putDevice(service: WebheadService): Route {
     answer: z.looseObject({ id: z.string(), createdAt: z.int().optional() }),
     errors: ['UNKNOWN_DEVICE', 'SESSION_HAS_DEVICE', 'REQUEST_BLOCKED'],
     handle: async ({ live, body, proof, context }) => {
-      // A phone that has signed in again assumes that its device still exists, and sends only what changed.
+      // After signing in again, mobile Firefox assumes that its device still exists and sends only changed fields.
+      // Register a new device with a default name and type in that case.
       const isNewMobileDevice =
         live.token.clientId !== null && (body.id ?? live.token.deviceId) === null && Object.keys(body).length > 0;
       const given = isNewMobileDevice ? { ...body, name: body.name ?? null, type: body.type ?? null } : body;

@@ -109,7 +109,8 @@ interface Redemption {
 }
 
 /**
- * Signs the access token before consuming the code, so that the client can retry with the same code after a failure.
+ * Redeems an authorization code. The access token is signed before the code is consumed, so that the client can retry
+ * with the same code if signing fails.
  */
 async function redeemCode(service: WebheadService, { body, session, context }: Redemption) {
   const { reader, writer, clients, random, now } = service;
@@ -133,6 +134,8 @@ async function redeemCode(service: WebheadService, { body, session, context }: R
       sessionStoredId,
       lifeSeconds: body.ttl,
     });
+  // An access token contains the id of its parent credential. The refresh token is derived from this seed, so its
+  // id is known in advance.
   const seed = random(TOKEN_BYTES).toString('hex');
   const expected = grant.isOffline
     ? storedBearerId('refreshToken', refreshTokenOf({ code, seed }))
@@ -150,8 +153,8 @@ async function redeemCode(service: WebheadService, { body, session, context }: R
   });
   if (redeemed.outcome !== 'redeemed') throw serviceError(REFUSED[redeemed.outcome]);
   const { refreshToken, sessionToken } = redeemed;
-  // The dbwriter generates session tokens itself, and older releases also generate the refresh token. In those cases,
-  // sign again.
+  // The predicted id is wrong if the code granted only a session, or if an older dbwriter ignored the seed. Sign again
+  // with the actual id in those cases.
   const issued = issuedStoredId(redeemed) ?? expected;
   const granted = issued === expected ? signed : await sign(issued);
   return {

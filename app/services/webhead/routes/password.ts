@@ -156,7 +156,10 @@ function resetAccount(service: WebheadService): Route {
   });
 }
 
-/** Rejects a password derived with another account's address, because the user could never sign in with it. */
+/**
+ * Rejects an email address that is not the account's. The client salts the password with the address, so the user could
+ * never sign in with that password.
+ */
 function refuseOtherEmail(account: { readonly email: string }, typedEmail: string | undefined): void {
   if (typedEmail !== undefined && normalizeEmail(typedEmail) !== normalizeEmail(account.email))
     throw invalidParameter('email');

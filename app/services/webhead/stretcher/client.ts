@@ -10,7 +10,7 @@ export class StretcherBusy extends Error {
   override readonly name = 'StretcherBusy';
 }
 
-/** The client's site has more than its share of the queue. */
+/** The client's site (its IPv4 address or IPv6 /48) has too many hashes queued. */
 export class TooManyHashes extends Error {
   override readonly name = 'TooManyHashes';
 }
@@ -22,7 +22,10 @@ export interface PasswordToStretch {
   readonly verifierVersion: VerifierVersion;
   /** Aborting cancels the hash if it has not started. */
   readonly signal: AbortSignal;
-  /** Sites are served round-robin, and each has a limited share of the queue. Undefined: the client is exempt. */
+  /**
+   * The client's site. Sites are served round-robin, and each may fill only part of the queue. Undefined if the client
+   * is exempt from that limit.
+   */
   readonly site?: string | undefined;
 }
 

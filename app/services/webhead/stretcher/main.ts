@@ -16,10 +16,10 @@ import { processMetrics } from '../../../platform/metrics.ts';
 import { ClientQueueFull, createWorkQueue, QueueFull, type WorkQueue } from '../../../platform/work-queue.ts';
 import { readMessages, stretcherRequest, writeMessage } from './wire.ts';
 
-/** The fraction of the queue that one site may fill. */
+/** The fraction of the queue that one site (an IPv4 address or IPv6 /48) may fill. */
 const SITE_SHARE = 0.75;
 
-/** Set by the webhead's primary process, which starts this one. */
+/** These variables are set by the parent, the primary process of the webhead (the public HTTP service). */
 const STRETCHER_SETTINGS = z.strictObject({
   STRETCHER_SOCKET: z
     .string()
@@ -52,7 +52,7 @@ await runService({
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject).listen(config.STRETCHER_SOCKET, resolve);
     });
-    // Remove the socket directory here, because a killed webhead cannot.
+    // Remove the socket directory when the parent exits, because a killed parent cannot clean up.
     process.once('disconnect', () => rmSync(dirname(config.STRETCHER_SOCKET), { recursive: true, force: true }));
     logListening({});
     return {
@@ -75,6 +75,7 @@ function serve(socket: Socket, queue: WorkQueue, log: Log): void {
   });
   readMessages(socket, stretcherRequest, (request) => {
     const { id } = request;
+    // `gone` cancels an earlier request.
     if ('gone' in request) {
       pending.get(id)?.abort();
       return;

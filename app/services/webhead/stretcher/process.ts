@@ -16,8 +16,8 @@ export interface StretcherProcess {
 
 const HUGE_PAGE_SIZE_FILE = '/sys/kernel/mm/transparent_hugepage/hpage_pmd_size';
 /**
- * The huge page size on x86-64, and on arm64 with 4 KiB pages. With 64 KiB pages it is 512 MiB, which even a small heap
- * would occupy.
+ * The largest huge page size for which huge pages are enabled. 2 MiB is the size on x86-64, and on arm64 with 4 KiB
+ * pages. With 64 KiB pages, a huge page is 512 MiB, so even a small heap would use that much memory.
  */
 const HUGE_PAGE_BYTES_MAX = 2_097_152;
 

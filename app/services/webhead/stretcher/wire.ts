@@ -12,7 +12,7 @@ const LINE_CHARACTERS_MAX = 1024;
 
 const hex32 = z.string().regex(/^[0-9a-f]{64}$/);
 
-/** A password to hash, or the cancellation of an earlier request. */
+/** A password to hash, or the cancellation (`gone`) of an earlier request. */
 export const stretcherRequest = z.union([
   z.strictObject({
     id: z.int(),
@@ -24,6 +24,7 @@ export const stretcherRequest = z.union([
   z.strictObject({ id: z.int(), gone: z.literal(true) }),
 ]);
 
+/** The derived keys, or an error message. `isOverShare` means that the client's network has too many hashes queued. */
 export const stretcherResponse = z.union([
   z.strictObject({ id: z.int(), verifyHash: hex32, wrapwrapKey: hex32 }),
   z.strictObject({ id: z.int(), refused: z.string(), isOverShare: z.boolean() }),

@@ -75,7 +75,7 @@ describe('store-backed limits', () => {
         outcome: 'allowed',
       });
       const place = await limits.takeMailAllowance(MAIL);
-      await place?.release({ hasLeft: false });
+      await place?.release({ wasSent: false });
     }
     expect(await limits.check(limitRequest)).toMatchObject({ outcome: 'blocked', scope: 'email' });
   });
@@ -161,7 +161,7 @@ function memoryLimits(): CountersOptions['store'] {
 const someMail = fc.record({
   pauseMs: fc.oneof(fc.nat(5000), fc.nat(20 * MINUTE)),
   wireMs: fc.oneof(fc.constant(0), fc.nat(5000), fc.nat(14 * MINUTE)),
-  hasLeft: fc.boolean(),
+  wasSent: fc.boolean(),
 });
 
 test('allows exactly three emails per 15 minutes, regardless of mail server delays and failures', () =>
@@ -172,18 +172,18 @@ test('allows exactly three emails per 15 minutes, regardless of mail server dela
       const counters = createCounters({ store: memoryLimits(), now, hashKey: Buffer.alloc(32, 1) });
       const allowances = createMailAllowances({ counters, now });
       const left: number[] = [];
-      let inFlight: { endsAt: number; hasLeft: boolean; place: MailAllowance }[] = [];
+      let inFlight: { endsAt: number; wasSent: boolean; place: MailAllowance }[] = [];
       const advanceTo = async (until: number) => {
         const ended = inFlight.filter(({ endsAt }) => endsAt <= until).sort((one, other) => one.endsAt - other.endsAt);
         inFlight = inFlight.filter(({ endsAt }) => endsAt > until);
-        for (const { endsAt, hasLeft, place } of ended) {
+        for (const { endsAt, wasSent, place } of ended) {
           clock.now = endsAt;
-          await place.release({ hasLeft });
-          if (hasLeft) left.push(endsAt);
+          await place.release({ wasSent });
+          if (wasSent) left.push(endsAt);
         }
         clock.now = until;
       };
-      for (const { pauseMs, wireMs, hasLeft } of mails) {
+      for (const { pauseMs, wireMs, wasSent } of mails) {
         await advanceTo(clock.now + pauseMs);
         const counted = inFlight.length + left.filter((at) => clock.now - at < 15 * MINUTE).length;
         expect(counted).toBeLessThanOrEqual(3);
@@ -191,7 +191,7 @@ test('allows exactly three emails per 15 minutes, regardless of mail server dela
         // Try to acquire even after a failed check, as a concurrent request would.
         const place = await allowances.take(MAIL);
         expect(place !== undefined).toBe(counted < 3);
-        if (place !== undefined) inFlight.push({ endsAt: clock.now + wireMs, hasLeft, place });
+        if (place !== undefined) inFlight.push({ endsAt: clock.now + wireMs, wasSent, place });
       }
       await advanceTo(clock.now + 15 * MINUTE);
       for (const [index, at] of left.entries())

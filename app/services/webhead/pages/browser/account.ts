@@ -27,7 +27,8 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
   });
 
   const returnToSignIn = () => {
-    // Clear it even if the session came from Firefox, because the tab may have stored an earlier one.
+    // Clear the stored session even if the current session came from Firefox, because this tab may have stored an
+    // earlier session.
     forgetSession();
     current = undefined;
     for (const form of document.forms) form.reset();
@@ -35,8 +36,8 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
   };
 
   /**
-   * Handles a sign-out or account deletion by the user. Once notified, Firefox ignores this page, so the sign-in form
-   * is not offered there.
+   * Handles a sign-out or account deletion by the user. If Firefox owned the session, the sign-in form is hidden,
+   * because Firefox ignores this page after a sign-out.
    */
   const finishSignOut = (user: SignedInUser, outcome: 'signedOut' | 'destroyed'): string => {
     returnToSignIn();
@@ -95,7 +96,8 @@ export function runAccountPage(client: AccountsClient, query: URLSearchParams): 
       const changed = { ...user, sessionToken: session?.sessionToken ?? sessionToken };
       current = changed;
       if (user.firefox === undefined) storeSession(changed);
-      // The password has changed even if a later step fails. Say so, or the user would keep trying the old one.
+      // If a later step fails, still report that the password has changed. Otherwise the user would keep trying the old
+      // password.
       const failures: string[] = [];
       if (user.firefox !== undefined)
         await sendPasswordChange(user.firefox, changed).catch(() => failures.push(message('firefoxNotTold')));

@@ -18,7 +18,8 @@ interface Authorization extends AuthorizationParameters {
 /** Reads the authorization request from the query. @returns undefined if the page was not opened for an OAuth flow */
 export function requestedAuthorization(query: URLSearchParams): Authorization | undefined {
   const asked: object = Object.fromEntries(query);
-  // An app without a PKCE challenge must get an error. Firefox, identified by `context`, can start its flow later.
+  // Without a PKCE challenge, a third-party request still counts, so that the server rejects it with a clear error.
+  // Firefox (which sends `context`) can start its flow later instead.
   const isRequested = 'client_id' in asked && ('code_challenge' in asked || !('context' in asked));
   return isRequested ? (asked as Authorization) : undefined;
 }
@@ -54,7 +55,10 @@ export async function signInFirefox(
   await sendCode(firefox, { code, state }, engines);
 }
 
-/** @returns the relying service's redirect URL with the authorization code */
+/**
+ * Authorizes the relying service's request (`asked`) with the new session (`opened`).
+ * @returns the relying service's redirect URL with the authorization code
+ */
 export async function authorizeRelyingService(
   client: AccountsClient,
   { opened, asked }: { opened: OpenedSession; asked: Authorization },
@@ -65,7 +69,7 @@ export async function authorizeRelyingService(
 
 type Keys = { readonly kB: string } | undefined;
 
-/** A key fetch token can be used once. */
+/** Fetches the account's keys. Call this only once per session, because the key fetch token is single-use. */
 async function fetchKeys(client: AccountsClient, { keyFetchToken, unwrapBkey }: OpenedSession): Promise<Keys> {
   if (crypto.subtle === undefined) throw new Refusal(message('insecure'));
   if (keyFetchToken === undefined || unwrapBkey === undefined) return undefined;

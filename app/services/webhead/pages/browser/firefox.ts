@@ -3,7 +3,10 @@
 import { SYNC_SCOPE, THUNDERBIRD_ID, THUNDERBIRD_SYNC_SCOPE } from '../../../../domain/oauth/scopes.ts';
 import { BrowserRefused, type BrowserResponse, callBrowser, sendToBrowser } from './web-channel.ts';
 
-/** Other browsers never respond. Firefox responds immediately unless the computer is busy. */
+/**
+ * How long to wait before concluding that this is not Firefox. Other browsers never respond, and Firefox responds
+ * immediately unless the computer is busy.
+ */
 const DETECT_TIMEOUT_MS = 15_000;
 /** Firefox may prompt the user before it responds. */
 const PROMPT_TIMEOUT_MS = 10 * 60_000;

@@ -40,6 +40,7 @@ export function runSignIn(client: AccountsClient, { query, firefox, done }: Sign
   const asked = requestedAuthorization(query);
   /** Whether Firefox opened the page to sign itself in. */
   const isForFirefox = query.get('context')?.includes('webchannel') === true;
+  // Whether the user opened the page directly, to manage the account.
   const isForAccount = !isForFirefox && asked === undefined;
   let waiting: { readonly opened: OpenedSession; readonly engines: EngineChoice | undefined } | undefined;
   let hasBegun = false;

@@ -1,4 +1,7 @@
-/** The email verification page. It also requires the password if the address was signed up with different passwords. */
+/**
+ * The email verification page. If several sign-ups used the same email address with different passwords, the account is
+ * "contested" and the page also requires the password.
+ */
 
 import type { AccountsClient } from '../../../../client/client.ts';
 import { AccountsError } from '../../../../client/errors.ts';
