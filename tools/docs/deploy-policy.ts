@@ -1,5 +1,6 @@
 /**
- * Generates the CloudFormation execution policy from the templates' resources. Operators pass it to `cdk bootstrap`.
+ * Generates docs/deploy-policy.json, the IAM policy that CloudFormation deploys with, from the resource types in the
+ * templates. Operators pass the policy to `cdk bootstrap`.
  */
 
 import { type AssembledStack, asArray, asObject, resourcesOf } from '../../cli/assembly.ts';
@@ -138,7 +139,8 @@ const BUCKETS = 'arn:aws:s3:::picl-idp-*';
 const LINKED_ROLES = 'arn:aws:iam::*:role/aws-service-role/*';
 
 /**
- * From memory, generated role names keep 24 characters of the stack name. A shorter prefix is safe if it includes the
+ * The number of leading characters of a stack name by which the policy matches the stack's roles. CloudFormation is
+ * believed to keep 24 characters in generated role names (not verified). A shorter prefix is safe if it includes the
  * full environment name.
  */
 const ROLE_PREFIX_LENGTH = 20;
@@ -180,7 +182,7 @@ export function deployPolicyText(stacks: readonly AssembledStack[]): string {
 
 /** Limits IAM actions to roles named after these stacks, and `PassRole` to the services that the templates trust. */
 function roleStatements(stacks: readonly AssembledStack[]): readonly PolicyStatement[] {
-  // Only stacks that have such resources count, because the policy's length is limited.
+  // To keep the policy within IAM's size limit, list only the stacks that contain a resource of this type.
   const prefixes = (type: string) => unique(resourcesOf(stacks, type).map(({ stack }) => prefixOf(stack)));
   const roles = prefixes('AWS::IAM::Role').map((prefix) => `arn:aws:iam::*:role/${prefix}*`);
   const profiles = prefixes('AWS::IAM::InstanceProfile').map((prefix) => `arn:aws:iam::*:instance-profile/${prefix}*`);

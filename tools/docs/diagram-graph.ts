@@ -8,7 +8,10 @@ import type { Topology } from '../../cli/topology/model.ts';
 import { internetAccessOf, type Subnet } from '../../cli/topology/network.ts';
 import { type Party, partyOf } from '../../cli/topology/parties.ts';
 
-/** The components that are drawn. Others, such as VPC endpoints, are omitted. */
+/**
+ * The services that the diagram shows, in addition to Cassandra and OpenSearch. Other resources, such as VPC endpoints,
+ * are omitted.
+ */
 const CLUSTERS = ['webhead', 'keysigner', 'dbwriter', 'tokenserver', 'log routers'] as const satisfies readonly Party[];
 const PARTS = [...CLUSTERS, 'Cassandra', 'OpenSearch'] as const satisfies readonly Party[];
 
@@ -21,6 +24,7 @@ export interface Part {
   readonly lines: readonly string[];
   /** The component's Availability Zones, with labels for each. */
   readonly zones: readonly { readonly zone: string; readonly things: readonly string[] }[];
+  /** True if none of the component's subnets has a route to the internet. */
   readonly isClosed: boolean;
 }
 

@@ -1,4 +1,7 @@
-/** Lays out the topology diagram with ELK: first each region, then the regions side by side. */
+/**
+ * Computes the positions in docs/topology.svg with the ELK graph layout library: first within each region, then the
+ * regions side by side.
+ */
 
 import elk from 'elkjs/lib/elk.bundled.js';
 import type { ElkExtendedEdge, ElkNode } from 'elkjs/lib/elk-api.js';

@@ -3,6 +3,7 @@
 import { endName, type Flow } from '../../cli/topology/flows.ts';
 import type { Topology } from '../../cli/topology/model.ts';
 import { PARTIES, type Party, partyOf } from '../../cli/topology/parties.ts';
+import { displayEndpoint, displayPurpose } from './display-names.ts';
 
 /** One flow of an environment, merged across regions. */
 interface MatrixRow {
@@ -19,20 +20,20 @@ export function matrixRows({ flows, networks }: Topology): readonly MatrixRow[] 
   const regions = [...new Set(networks.networks.map(({ stack }) => stack.region))];
   const byEndpoints = Map.groupBy(flows, (flow) => `${endName(flow.from)}\0${endName(flow.to)}\0${portOf(flow)}`);
   return [...byEndpoints.values()]
-    .flatMap((own): readonly MatrixRow[] => {
-      const [flow] = own;
+    .flatMap((regionalFlows): readonly MatrixRow[] => {
+      const [flow] = regionalFlows;
       if (flow === undefined) return [];
       return [
         {
           from: endName(flow.from),
           to: endName(flow.to),
           port: portOf(flow),
-          why: purposeOf(own),
-          where: regionsText(own, regions),
+          why: purposeOf(regionalFlows),
+          where: regionsText(regionalFlows, regions),
         },
       ];
     })
-    .sort((left, right) => orderOf(left) - orderOf(right) || (textOf(left) < textOf(right) ? -1 : 1));
+    .sort((left, right) => sourceRank(left) - sourceRank(right) || (flowKey(left) < flowKey(right) ? -1 : 1));
 }
 
 /**
@@ -40,24 +41,40 @@ export function matrixRows({ flows, networks }: Topology): readonly MatrixRow[] 
  * ones as differences from it.
  */
 export function flowMatrixPage(environments: Readonly<Record<string, Topology>>): string {
-  const all = Object.entries(environments).map(([name, topology]) => ({
+  const sections = Object.entries(environments).map(([name, topology]) => ({
     name,
     rows: matrixRows(topology),
     hasTwoRegions: topology.networks.networks.length > 1,
   }));
-  const reference = all.find(({ hasTwoRegions }) => hasTwoRegions);
+  const reference = sections.find(({ hasTwoRegions }) => hasTwoRegions);
   return [
     '# Network flow matrix',
     '',
-    'Generated from the templates by `npm run docs`. Tests fail if this page is out of date or a flow is not on their allowlist.',
+    'This page lists every network connection (flow) that the CloudFormation templates allow. `npm run docs` generates it. Tests fail if the page',
+    'is out of date, or if a flow is missing from the allowlist in `test/tools/docs/documents.test.ts`.',
+    '',
     'A flow is listed only if the security groups at both ends allow it and routes exist in both directions. All flows are TCP.',
-    'Everything else is blocked, including SSH and Cassandra JMX. Sources and destinations are named by security group description.',
+    'Everything else is blocked, including SSH and Cassandra JMX.',
+    '',
+    '| name | meaning |',
+    '|---|---|',
+    '| webhead | the public accounts API and sign-in pages |',
+    '| tokenserver | the public service that issues Sync tokens |',
+    '| keysigner | the internal service that signs certificates and access tokens |',
+    '| dbwriter | the internal service that performs all database writes |',
+    '| Cassandra nodes | the fixed network interfaces that carry database traffic |',
+    '| Cassandra instances | the primary network interfaces of the same hosts |',
+    '| log router | the service that forwards logs to OpenSearch and S3 |',
+    '| mail sink | a test inbox that captures outgoing email |',
+    '| box | a single instance that runs all services |',
+    '',
+    'In the "regions" column, a region name alone means traffic within that region, and "A to B" means traffic from region A to region B.',
     '',
     ...(reference === undefined ? [] : overview(reference)),
-    ...all.flatMap((one) =>
-      reference !== undefined && one !== reference && one.hasTwoRegions
-        ? differences(one, reference)
-        : [`## ${one.name}`, '', ...table(one.rows), ''],
+    ...sections.flatMap((section) =>
+      reference !== undefined && section !== reference && section.hasTwoRegions
+        ? differences(section, reference)
+        : [`## ${section.name}`, '', ...table(section.rows), ''],
     ),
   ].join('\n');
 }
@@ -71,7 +88,8 @@ function overview({ name, rows }: EnvironmentRows): readonly string[] {
   return [
     `## ${name} at a glance`,
     '',
-    'Ports by source (columns) and destination (rows). A load balancer is grouped with its instances, so a cell with the same source',
+    'Each cell lists the ports that a source (column) may connect to on a destination (row).',
+    'A load balancer is grouped with its instances, so a cell with the same source',
     'and destination shows traffic from a load balancer to its targets, or between Cassandra nodes.',
     '',
     ...grid(rows),
@@ -81,14 +99,18 @@ function overview({ name, rows }: EnvironmentRows): readonly string[] {
 
 function differences({ name, rows }: EnvironmentRows, reference: EnvironmentRows): readonly string[] {
   const without = (some: readonly MatrixRow[], others: readonly MatrixRow[]) =>
-    some.filter((row) => !others.some((other) => textOf(other) === textOf(row)));
+    some.filter((row) => !others.some((other) => flowKey(other) === flowKey(row)));
   const [added, missing] = [without(rows, reference.rows), without(reference.rows, rows)];
   return [
     `## ${name}, where it differs from ${reference.name}`,
     '',
-    ...(added.length === 0 ? ['It allows no other connections.'] : table(added)),
+    ...(added.length === 0
+      ? ['This environment has no additional flows.']
+      : ['Additional flows:', '', ...table(added)]),
     '',
-    ...(missing.length === 0 ? [] : [`It does not have these flows: ${list(missing)}.`, '']),
+    ...(missing.length === 0
+      ? []
+      : [`These flows of ${reference.name} do not exist in ${name}: ${list(missing)}.`, '']),
   ];
 }
 
@@ -108,27 +130,32 @@ function grid(rows: readonly MatrixRow[]): readonly string[] {
 
 function table(rows: readonly MatrixRow[]): readonly string[] {
   return [
-    '| from | to | port | why | where |',
+    '| source | destination | port | purpose | regions |',
     '|---|---|---|---|---|',
-    ...rows.map(({ from, to, port, why, where }) => `| ${from} | ${to} | ${port} | ${why} | ${where} |`),
+    ...rows.map(
+      ({ from, to, port, why, where }) =>
+        `| ${displayEndpoint(from)} | ${displayEndpoint(to)} | ${port} | ${why} | ${where} |`,
+    ),
   ];
 }
 
 function list(rows: readonly MatrixRow[]): string {
-  return rows.map(({ from, to, port }) => `${from} to ${to} on ${port}`).join('; ');
+  return rows
+    .map(({ from, to, port }) => `${displayEndpoint(from)} to ${displayEndpoint(to)} on port ${port}`)
+    .join('; ');
 }
 
 function partiesIn(names: readonly string[]): readonly Party[] {
-  const found = new Set(names.map(partyOf));
-  return PARTIES.filter((party) => found.has(party));
+  const present = new Set(names.map(partyOf));
+  return PARTIES.filter((party) => present.has(party));
 }
 
-function orderOf({ from }: MatrixRow): number {
+function sourceRank({ from }: MatrixRow): number {
   return PARTIES.indexOf(partyOf(from));
 }
 
 /** Identifies a flow without its regions, which differ between environments. */
-function textOf({ from, to, port }: MatrixRow): string {
+function flowKey({ from, to, port }: MatrixRow): string {
   return `${from} ${to} ${port}`;
 }
 
@@ -138,25 +165,31 @@ function portOf({ fromPort, toPort }: Flow): string {
 
 /** Returns the egress rules' descriptions without region names. Rules that target a security group take precedence. */
 function purposeOf(flows: readonly Flow[]): string {
-  const words = flows.flatMap(({ rules }) => {
-    const narrow = rules.filter(({ way, peer }) => way === 'out' && 'group' in peer);
-    const out = narrow.length > 0 ? narrow : rules.filter(({ way }) => way === 'out');
+  const descriptions = flows.flatMap(({ rules }) => {
+    const egressToGroups = rules.filter(({ way, peer }) => way === 'out' && 'group' in peer);
+    const out = egressToGroups.length > 0 ? egressToGroups : rules.filter(({ way }) => way === 'out');
     return (out.length > 0 ? out : rules).map(({ why }) => why);
   });
-  const reasons = words.map((why) => why.replace(/ (with|of) [a-z]{2}-[a-z]+-\d$/, ''));
-  return [...new Set(reasons)].join('; ');
+  const reasons = descriptions.map((why) => why.replace(/ (with|of) [a-z]{2}-[a-z]+-\d$/, ''));
+  return [...new Set(reasons.map(displayPurpose))].join('; ');
 }
 
 function regionsText(flows: readonly Flow[], regions: readonly string[]): string {
   const pairs = flows.map(({ from, to }) => {
-    const [here, there] = [from, to].map((end) => (typeof end === 'string' ? undefined : end.stack.region));
-    return [here ?? there ?? '', there ?? here ?? ''] as const;
+    const [sourceRegion, destinationRegion] = [from, to].map((end) =>
+      typeof end === 'string' ? undefined : end.stack.region,
+    );
+    return [sourceRegion ?? destinationRegion ?? '', destinationRegion ?? sourceRegion ?? ''] as const;
   });
-  const within = pairs.filter(([here, there]) => here === there).map(([here]) => here);
-  const between = pairs.filter(([here, there]) => here !== there);
-  const isEverywhere = between.length === regions.length * (regions.length - 1) && between.length > 0;
+  const localRegions = pairs
+    .filter(([sourceRegion, destinationRegion]) => sourceRegion === destinationRegion)
+    .map(([sourceRegion]) => sourceRegion);
+  const between = pairs.filter(([sourceRegion, destinationRegion]) => sourceRegion !== destinationRegion);
+  const connectsAllRegions = between.length === regions.length * (regions.length - 1) && between.length > 0;
   return [
-    ...(within.length > 0 ? [[...new Set(within)].join(', ')] : []),
-    ...(isEverywhere ? ['between all regions'] : between.map(([here, there]) => `${here} to ${there}`)),
+    ...(localRegions.length > 0 ? [[...new Set(localRegions)].join(', ')] : []),
+    ...(connectsAllRegions
+      ? ['between all regions']
+      : between.map(([sourceRegion, destinationRegion]) => `${sourceRegion} to ${destinationRegion}`)),
   ].join('; ');
 }

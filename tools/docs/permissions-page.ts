@@ -3,51 +3,78 @@
 import type { AssembledStack } from '../../cli/assembly.ts';
 import type { Topology } from '../../cli/topology/model.ts';
 import { operatorText, resourceTitle, roleTitle } from '../../cli/topology/policy-labels.ts';
-import { readableText } from '../../cli/topology/readable.ts';
+import { readableText, referenceName } from '../../cli/topology/readable.ts';
 import { type IamRole, readResourcePolicies, readRoles, type Statement } from '../../cli/topology/roles.ts';
+import { displayResource, displayRole } from './display-names.ts';
 
+/** The Markdown cells of one table row. */
 interface Row {
-  readonly who: string;
+  readonly effect: string;
+  readonly principals: string;
   readonly actions: string;
   readonly resources: string;
   readonly conditions: string;
 }
 
-/** Instance roles come first, in request order. All others follow alphabetically. */
+/** The heading prefixes of the instance roles, which are listed first. All other sections follow alphabetically. */
 const ORDER = [
   'webhead',
   'keysigner',
   'dbwriter',
   'tokenserver',
-  'ring',
-  'log-router',
-  'generators',
+  'Cassandra node',
+  'log router',
+  'load generator',
   'mail sink',
   'box',
+];
+
+const INTRODUCTION = [
+  'This page lists every IAM role and resource-based policy in the CloudFormation templates. `npm run docs` generates it, and a test fails if it',
+  'is out of date. Each kind of instance has a separate role, which allows only what is listed here.',
+  '',
+  'Webheads serve the public accounts API, keysigners hold the signing keys, dbwriters perform all database writes, and token servers issue Sync',
+  'tokens. In resource names, `ring` means the Cassandra cluster.',
+  '',
+  '## Notation',
+  '',
+  '| notation | meaning |',
+  '|---|---|',
+  '| `ENV`, `ACCOUNT`, `REGION` | the environment, AWS account and region that the role or resource belongs to |',
+  '| `OTHER-REGION` | another region of the same environment |',
+  '| `ZONE` | the domain name of the public hosted zone |',
+  '| `HASH` | the content hash of a CDK asset |',
+  '| `ring-N`, `log-router-N` | one Cassandra node or log router. Each has a separate role, which covers only the resources with its own number |',
+  '| `secret NAME`, `SQS queue NAME` and similar | an ARN, shortened to the resource type and its name or description |',
+  '| `*` | any resource or principal. As the resource in a KMS key policy, it means that key |',
+  '| the "only in" column | the environments that have this permission. If empty, all environments listed above the table have it |',
+  '| releases | the `release-*` stacks, which build AMIs and belong to no environment |',
+  '',
+  'The tables merge all regions. Statements that differ only in their resources share a row.',
 ];
 
 /** @param environments topologies by name. `releases` holds the stacks that belong to no environment. */
 export function permissionsPage(environments: Readonly<Record<string, Topology>>): string {
   const roles = mergeSections(environments, (topology) =>
-    readRoles(topology.stacks, topology.values).map((role) => ({
-      title: roleTitle(role),
-      lead: roleSummary(role),
-      rows: role.statements.map((statement) => rowOf(statement, role.stack)),
+    readRoles(topology.stacks, topology.values, referenceName).map((role) => ({
+      title: displayRole(roleTitle(role)),
+      summary: roleSummary(role),
+      rows: role.statements.flatMap((statement) => statementRows(statement, role.stack)),
     })),
   );
   const resources = mergeSections(environments, (topology) =>
-    readResourcePolicies(topology.stacks, topology.values).map(({ stack, statements, ...place }) => ({
-      title: resourceTitle(statements, { stack, attribute: 'Ref', ...place }),
-      lead: '',
-      rows: statements.map((statement) => rowOf(statement, stack)),
-    })),
+    readResourcePolicies(topology.stacks, topology.values, referenceName).map(
+      ({ stack, statements, ...policyResource }) => ({
+        title: displayResource(resourceTitle(statements, { stack, attribute: 'Ref', ...policyResource })),
+        summary: '',
+        rows: statements.flatMap((statement) => statementRows(statement, stack)),
+      }),
+    ),
   );
   return [
     '# IAM permissions',
     '',
-    'Generated from the templates by `npm run docs`. A test fails if this page is out of date. Each kind of instance has its own IAM role,',
-    'which allows only what is listed here. ENV, REGION, ACCOUNT and ZONE (the DNS zone) are placeholders, and `ring-N` is any Cassandra node.',
-    'The `only in` column is filled if a statement applies to only some of the environments that have the role.',
+    ...INTRODUCTION,
     '',
     '## Roles',
     '',
@@ -60,15 +87,17 @@ export function permissionsPage(environments: Readonly<Record<string, Topology>>
   ].join('\n');
 }
 
-interface PermissionRow {
+/** One role or resource-based policy in one region of one environment. */
+interface Policy {
   readonly title: string;
-  readonly lead: string;
+  readonly summary: string;
   readonly rows: readonly Row[];
 }
 
+/** A role or resource-based policy, merged across all environments that have it. */
 interface Section {
   readonly title: string;
-  readonly lead: string;
+  readonly summary: string;
   readonly environments: readonly string[];
   readonly rows: readonly (Row & { readonly environments: readonly string[] })[];
 }
@@ -76,43 +105,54 @@ interface Section {
 /** Merges sections with the same title across environments and regions, and deduplicates their rows. */
 function mergeSections(
   environments: Readonly<Record<string, Topology>>,
-  readSections: (topology: Topology) => readonly PermissionRow[],
+  readSections: (topology: Topology) => readonly Policy[],
 ): Section[] {
-  const found = Object.entries(environments).flatMap(([environment, topology]) =>
-    readSections(topology).map((one) => ({ environment, ...one })),
+  const policies = Object.entries(environments).flatMap(([environment, topology]) =>
+    readSections(topology).map((policy) => ({ environment, ...policy })),
   );
-  return [...Map.groupBy(found, ({ title }) => title)].map(([title, own]) => {
-    const rows = own.flatMap(({ environment, rows: all }) => all.map((row) => ({ environment, row })));
+  return [...Map.groupBy(policies, ({ title }) => title)].map(([title, copies]) => {
+    const allRows = copies.flatMap(({ environment, rows }) => rows.map((row) => ({ environment, row })));
+    const distinctRows = [...Map.groupBy(allRows, ({ row }) => JSON.stringify(row)).values()].flatMap((duplicates) => {
+      const [first] = duplicates;
+      return first === undefined ? [] : [{ ...first.row, environments: distinctEnvironments(duplicates) }];
+    });
     return {
       title,
-      lead: own[0]?.lead ?? '',
-      environments: [...new Set(own.map(({ environment }) => environment))],
-      rows: [...Map.groupBy(rows, ({ row }) => JSON.stringify(row)).values()].flatMap((alike) => {
-        const [first] = alike;
-        return first === undefined
-          ? []
-          : [{ ...first.row, environments: [...new Set(alike.map(({ environment }) => environment))] }];
-      }),
+      summary: copies[0]?.summary ?? '',
+      environments: distinctEnvironments(copies),
+      rows: mergeResources(distinctRows),
     };
   });
 }
 
-function sectionLines({ title, lead, environments, rows }: Section, hasPrincipals: boolean): readonly string[] {
-  const isSame = (own: readonly string[]) => own.length === environments.length;
-  const lines = rows.map(({ who, actions, resources, conditions, environments: own }) => {
-    const cells = [...(hasPrincipals ? [who] : []), actions, resources, conditions, isSame(own) ? '' : own.join(', ')];
+function distinctEnvironments(items: readonly { readonly environment: string }[]): readonly string[] {
+  return [...new Set(items.map(({ environment }) => environment))];
+}
+
+/** Combines rows that differ only in their resources. */
+function mergeResources(rows: Section['rows']): Section['rows'] {
+  return [...Map.groupBy(rows, (row) => JSON.stringify({ ...row, resources: '' })).values()].flatMap((group) => {
+    const [first] = group;
+    return first === undefined ? [] : [{ ...first, resources: group.map(({ resources }) => resources).join('<br>') }];
+  });
+}
+
+function sectionLines({ title, summary, environments, rows }: Section, hasPrincipals: boolean): readonly string[] {
+  const lines = rows.map(({ effect, principals, actions, resources, conditions, environments: rowEnvironments }) => {
+    const onlyIn = rowEnvironments.length === environments.length ? '' : rowEnvironments.join(', ');
+    const cells = [effect, ...(hasPrincipals ? [principals] : []), actions, resources, conditions, onlyIn];
     return `| ${cells.join(' | ')} |`;
   });
-  const heads = [...(hasPrincipals ? ['principal'] : []), 'actions', 'resources', 'conditions', 'only in'];
-  const about = [lead, `In ${environments.join(', ')}.`].filter((text) => text !== '').join(' ');
-  if (lines.length === 0) return [`### ${title}`, '', about, ''];
+  const headers = ['effect', ...(hasPrincipals ? ['principal'] : []), 'actions', 'resources', 'conditions', 'only in'];
+  const introduction = [summary, `Exists in: ${environments.join(', ')}.`].filter((text) => text !== '').join(' ');
+  if (lines.length === 0) return [`### ${title}`, '', introduction, ''];
   return [
     `### ${title}`,
     '',
-    about,
+    introduction,
     '',
-    `| ${heads.join(' | ')} |`,
-    `|${heads.map(() => '---|').join('')}`,
+    `| ${headers.join(' | ')} |`,
+    `|${headers.map(() => '---|').join('')}`,
     ...lines,
     '',
   ];
@@ -120,7 +160,7 @@ function sectionLines({ title, lead, environments, rows }: Section, hasPrincipal
 
 function roleSummary({ trusted, managedPolicies, statements }: IamRole): string {
   const trustedPrincipals = [...new Set(trusted.flatMap(({ principals }) => principals))]
-    .map((one) => `\`${one}\``)
+    .map((principal) => `\`${principal}\``)
     .join(', ');
   const managed = managedPolicies.map((arn) => `\`${arn.split('/').at(-1)}\``).join(', ');
   return [
@@ -132,23 +172,29 @@ function roleSummary({ trusted, managedPolicies, statements }: IamRole): string 
     .join(' ');
 }
 
-function rowOf({ effect, principals, actions, resources, conditions }: Statement, stack: AssembledStack): Row {
-  const code = (texts: readonly string[]) =>
-    [...new Set(texts.map((text) => `\`${readableText(text, stack)}\``))].join('<br>');
-  return {
-    who: code(principals),
-    actions: `${effect === 'Deny' ? '**must not** ' : ''}${code(actions)}`,
-    resources: code(resources),
+/** Returns one row per resource, so that a resource that only some environments have can be listed separately. */
+function statementRows(
+  { effect, principals, actions, resources, conditions }: Statement,
+  stack: AssembledStack,
+): readonly Row[] {
+  const formatList = (texts: readonly string[], separator = '<br>') =>
+    [...new Set(texts.map((text) => `\`${displayResource(readableText(text, stack))}\``))].join(separator);
+  const row = {
+    effect: effect === 'Deny' ? '**Deny**' : effect,
+    principals: formatList(principals),
+    actions: formatList(actions),
+    resources: '',
     conditions: conditions
-      .map(({ operator, key, values }) => `\`${key}\` ${operatorText(operator)} ${code(values)}`)
+      .map(({ operator, key, values }) => `\`${key}\` ${operatorText(operator)} ${formatList(values, ' or ')}`)
       .join('<br>and '),
   };
+  return resources.length === 0 ? [row] : resources.map((resource) => ({ ...row, resources: formatList([resource]) }));
 }
 
 function byOrder(left: Section, right: Section): number {
-  const place = ({ title }: Section) => {
-    const found = ORDER.findIndex((word) => title.startsWith(word));
-    return found < 0 ? ORDER.length : found;
+  const rank = ({ title }: Section) => {
+    const index = ORDER.findIndex((prefix) => title.startsWith(prefix));
+    return index < 0 ? ORDER.length : index;
   };
-  return place(left) - place(right) || (left.title < right.title ? -1 : 1);
+  return rank(left) - rank(right) || (left.title < right.title ? -1 : 1);
 }

@@ -144,10 +144,25 @@ describe('the generated documents', () => {
         .split('\n### ')
         .filter((section) => section.includes(`/${secret}\``))
         .map((section) => section.split('\n')[0]);
-    expect(readersOf('idp-key-set')).toEqual(['keysigner machines']);
-    expect(readersOf('token-key-set')).toEqual(['keysigner machines']);
-    expect(readersOf('sealing-keyring')).toEqual(['dbwriter machines']);
+    expect(readersOf('idp-key-set')).toEqual(['keysigner instances']);
+    expect(readersOf('token-key-set')).toEqual(['keysigner instances']);
+    expect(readersOf('sealing-keyring')).toEqual(['dbwriter instances']);
     expect(readersOf('ring-authority/nodes')).toEqual([]);
+  });
+
+  test('show the effect of each permission, and list an environment-specific resource separately', async () => {
+    const { 'docs/permissions.md': page = '' } = await fixtureDocuments();
+    expect(page).toContain('| **Deny** | `*` | `sqs:*` | `SQS queue ENV-mail-bounces` |');
+    expect(page).toContain(
+      '| Allow | `secretsmanager:GetSecretValue` | `secret picl-idp/ENV/loadtest-key/private` |  | loadtest |',
+    );
+  });
+
+  test('name resources in standard terms instead of by logical id or security group description', async () => {
+    const { 'docs/permissions.md': permissions, 'docs/flow-matrix.md': flows } = await fixtureDocuments();
+    expect(permissions).toContain('### VPC flow logs');
+    expect(permissions).not.toMatch(/\.(Ref|Arn)>/);
+    expect(flows).toContain('| Cassandra load balancer | Cassandra nodes | 8080 | health checks |');
   });
 
   test('include a diagram of all regions, services and Cassandra nodes that marks keysigners as isolated', async () => {
