@@ -7,8 +7,8 @@ import { buildRelease, type Release } from '../cli/release/build.ts';
 export async function synthesize(createStacks: (app: App, release: Release) => void): Promise<void> {
   const root = process.cwd();
   const release = buildRelease({ root, releases: `${root}/dist` });
-  // Stack traces contain the checkout's path, so they make the output irreproducible. Tree metadata is unused. Both are
-  // slow.
+  // Stack traces and tree metadata are disabled because they slow down synthesis. Stack traces also contain the
+  // checkout's path, which makes the output irreproducible. Nothing uses the tree metadata.
   const context = { 'aws:cdk:disable-creation-stack-traces': true };
   // Otherwise the CDK would synthesize on exit, even after `createStacks` has thrown.
   const autoSynth = false;

@@ -1,4 +1,8 @@
-/** Deterministic names and ARNs by which stacks, regions and instances refer to each other's resources. */
+/**
+ * Deterministic names and ARNs by which stacks, regions and instances refer to each other's resources. In these names,
+ * `ring` is the Cassandra cluster, `search` is OpenSearch and `authority` is a CA. Webheads serve the public API,
+ * keysigners sign certificates, and dbwriters write accounts.
+ */
 
 import { primaryRegion } from '../regions/derived.ts';
 import type { Environment, Region, RingNode } from '../regions/schema.ts';
@@ -30,7 +34,7 @@ export function ringNodeHost(environment: Environment, { name }: RingNode): stri
   return `${name}.${internalZoneName(environment)}`;
 }
 
-/** The public URL of the accounts service. Request MACs cover its host and port. */
+/** The public URL of the accounts service. Its host and port are part of each request's Hawk signature. */
 export function accountsUrl({ accountsName }: Environment): string {
   return `https://${accountsName}`;
 }
@@ -115,8 +119,8 @@ export function journalName({ name }: Environment): string {
 }
 
 /**
- * More than twice the backup retention, because the oldest backup may have been taken during a restore from what was
- * then the oldest backup.
+ * The retention of the journal log group. It is more than twice the backup retention: the oldest backup may have been
+ * taken during a restore, and then contains data from a backup that is up to twice as old.
  */
 export const JOURNAL_DAYS = 90;
 

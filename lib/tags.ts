@@ -14,8 +14,9 @@ import { keyValues } from './key-values.ts';
 type TagValues = Readonly<Record<string, string>>;
 
 /**
- * Stack tags alone are not enough: CloudFormation does not pass them to every resource type, nor to anything that a resource launches.
- * Instances, root volumes and their network interfaces get the tags from `createLaunchTemplate`.
+ * Tags the stack and each of its resources. Stack tags alone are not enough, because CloudFormation does not propagate
+ * them to every resource type or to anything that a resource launches. `createLaunchTemplate` tags instances, root
+ * volumes and network interfaces.
  */
 export function applyTags(stack: Stack, tags: TagValues = {}): void {
   if (Object.keys(tags).length === 0) return;
@@ -26,7 +27,7 @@ export function applyTags(stack: Stack, tags: TagValues = {}): void {
   Aspects.of(stack).add({ visit: (node) => tagOtherProperties(node, tags) });
 }
 
-/** Sets the tag properties that `Tags.of` does not know. None of them replaces its resource when it changes. */
+/** Sets the tag properties that `Tags.of` does not support. Changing these properties never replaces a resource. */
 function tagOtherProperties(node: IConstruct, tags: TagValues): void {
   const mergeInto = (
     resource: CfnInfrastructureConfiguration | CfnImagePipeline | CfnDistributionConfiguration,
@@ -38,7 +39,7 @@ function tagOtherProperties(node: IConstruct, tags: TagValues): void {
   if (node instanceof CfnLaunchTemplate)
     node.tagSpecifications = [{ resourceType: 'launch-template', tags: keyValues(tags) }];
   if (node instanceof CfnBudget) node.resourceTags = keyValues(tags);
-  // The bake instance, the image that a pipeline builds, and its AMI.
+  // Tag Image Builder's build instance, image resource and AMI.
   if (node instanceof CfnInfrastructureConfiguration) mergeInto(node, 'ResourceTags');
   if (node instanceof CfnImagePipeline) mergeInto(node, 'ImageTags');
   if (node instanceof CfnDistributionConfiguration)

@@ -14,7 +14,7 @@ interface RegionFacts {
    * Whether the region supports `AWS::Budgets::Budget`. Check with `aws cloudformation describe-type`. @default true
    */
   readonly hasBudgets?: boolean;
-  /** Ignored, because all regions support reservations. It remains for compatibility with older tables. */
+  /** Ignored, because all regions support subnet CIDR reservations. It is kept so that older entries still compile. */
   readonly hasSubnetReservations?: boolean;
 }
 
@@ -48,7 +48,10 @@ export interface InstanceTypeFacts {
   readonly architecture: 'arm64' | 'x86_64';
 }
 
-/** vCPUs by size. Larger sizes exist, but Cassandra's thread pools grow with vCPUs while its heap stops at 8 GiB. */
+/**
+ * vCPUs by instance size. Larger sizes are omitted, because Cassandra's thread pools grow with the vCPU count while its
+ * heap is capped at 8 GiB.
+ */
 const GRAVITON_VCPUS = { medium: 1, large: 2, xlarge: 4, '2xlarge': 8, '4xlarge': 16, '8xlarge': 32 } as const;
 
 /** Check with `aws ec2 describe-instance-types`. */

@@ -1,27 +1,32 @@
-/** Which recorded images an environment can launch. Where there is none, the image is "not baked yet". */
+/**
+ * Looks up the AMIs in `recorded-images.json` that an environment can launch. An AMI is recorded there after it is
+ * built (baked). `ring` AMIs are for Cassandra nodes, and `service` AMIs are for all other instances.
+ */
 
 import { bakingAccount, type ImageKind, imageKinds } from './derived.ts';
 import type { Environment, RecordedImages, RingNode } from './schema.ts';
 
 export type RecordedImage = RecordedImages[ImageKind][number];
 
-/** The image id in a launch template whose image is not baked yet. */
+/** The placeholder AMI ID that a launch template uses until its AMI is baked. */
 export const NOT_BAKED_IMAGE_ID = 'ami-00000000000000000';
 
-/** The id of the CloudFormation rule that rejects a stack with such a launch template. */
+/** The ID of the CloudFormation rule that blocks the deploy of a stack with a placeholder AMI ID. */
 export const NOT_BAKED_RULE = 'ImageNotBaked';
 
 export const BAKE_COMMAND = "npm run cdk:release -- deploy 'release-*' && npm run release -- bake";
 
-/** Includes the sample ids that released commits shipped in `recorded-images.json` and `prod.ts`. */
+/**
+ * All placeholder IDs, including the sample IDs that earlier releases shipped in `recorded-images.json` and `prod.ts`.
+ */
 const PLACEHOLDERS = ['000', 'd02', 'e01', 'e02', 'f01', 'f02'].map((suffix) => `ami-00000000000000${suffix}`);
 
-/** Whether an id stands for an image that is not baked yet. */
+/** Whether an AMI ID is a placeholder. */
 export function isPlaceholderImage(id: string): boolean {
   return PLACEHOLDERS.includes(id);
 }
 
-/** The record without placeholder ids, and without entries that had no other id. */
+/** Removes placeholder IDs from the recorded images, and drops entries that have no AMI left. */
 export function withoutPlaceholders({ service, ring }: RecordedImages): RecordedImages {
   const real = (images: readonly RecordedImage[]): RecordedImage[] =>
     images.flatMap((image) => {
@@ -31,7 +36,7 @@ export function withoutPlaceholders({ service, ring }: RecordedImages): Recorded
   return { service: real(service), ring: real(ring) };
 }
 
-/** An AMI in one region, and its entry in the record. */
+/** An AMI in one region, and its entry in `recorded-images.json`. */
 export interface BakedAmi {
   readonly id: string;
   readonly record: RecordedImage;
@@ -56,8 +61,9 @@ export function bakedRingImages(
 }
 
 /**
- * The image of a Cassandra node: the one it pins, or else the oldest of its region, so that a later bake never changes it.
- * @param images from `bakedRingImages`.
+ * Returns the AMI that a Cassandra node pins. An unpinned node gets the region's oldest AMI, so that a later bake never
+ * changes the node's image.
+ * @param images the result of `bakedRingImages`.
  */
 export function imageOfNode(images: readonly BakedAmi[], { image }: RingNode): BakedAmi | undefined {
   return image === undefined || isPlaceholderImage(image) ? images.at(-1) : images.find(({ id }) => id === image);

@@ -1,4 +1,7 @@
-/** What the service must achieve to be production ready. The load is a tenth of Mozilla's traffic model of 2013: 2 million accounts on 1.8 million devices. */
+/**
+ * The criteria that the service must meet to be production ready. `npm run loadtest` evaluates them. The load is a
+ * tenth of Mozilla's 2013 traffic model: 2 million accounts on 1.8 million devices.
+ */
 
 /** The kinds of traffic that have a required rate. */
 export type Traffic = 'sign-up' | 'login' | 'certificate' | 'poll' | 'sync-token';
@@ -19,18 +22,18 @@ export type Requirement =
       readonly burst?: { readonly perSecond: number; readonly minutes: number };
       readonly soak?: { readonly perSecond: number; readonly minutes: number };
     }
-  /** ms, as clients see them. */
+  /** Latency limits in ms, measured at the client. */
   | { readonly kind: 'latency'; readonly limits: Readonly<Partial<Record<Traffic, LatencyLimits>>> }
   | { readonly kind: 'errors'; readonly failedPercentMax: number }
-  /** ms */
+  /** Limits on cross-region replication lag, in ms. */
   | { readonly kind: 'lag'; readonly p50: number; readonly p99: number; readonly p999: number }
   | { readonly kind: 'zone-loss'; readonly recoverySecondsMax: number; readonly failedPercentMax: number }
   | { readonly kind: 'region-loss'; readonly recoverySecondsMax: number }
   | { readonly kind: 'partition'; readonly minutes: number; readonly catchUpMinutesMax: number }
   | { readonly kind: 'deploy' }
-  /** The limit is the environment's own budget. */
+  /** The monthly cost must be within the named environment's budget. */
   | { readonly kind: 'cost'; readonly environment: string; readonly averageRequestsPerSecond: number }
-  /** A load test cannot judge it; `checkedBy` says what can. */
+  /** A criterion that a load test cannot measure. `checkedBy` explains why, or how to check it instead. */
   | { readonly kind: 'other'; readonly target: string; readonly checkedBy: string };
 
 export type Criterion = Requirement & { readonly id: number; readonly name: string; readonly reason: string };
@@ -48,7 +51,7 @@ export const CRITERIA: readonly Criterion[] = [
     name: 'concurrent users',
     kind: 'other',
     target: '1,000 active sessions and 10,000 idle connections',
-    checkedBy: 'idle connections end at the load balancer, and an open loop has rates instead of sessions',
+    checkedBy: 'the load balancer holds idle connections, and the load test sets request rates, not session counts',
     reason: "Ten times the users of Mozilla's largest load test.",
   },
   {
@@ -59,7 +62,7 @@ export const CRITERIA: readonly Criterion[] = [
     perSecond: 17,
     minutes: 30,
     soak: { perSecond: 2, minutes: 24 * 60 },
-    reason: "Mozilla's planned peak: 20 million users move over in two weeks.",
+    reason: "Mozilla's planned peak: 20 million users migrate in two weeks.",
   },
   {
     id: 4,
@@ -79,7 +82,8 @@ export const CRITERIA: readonly Criterion[] = [
     perSecond: 250,
     minutes: 30,
     burst: { perSecond: 500, minutes: 5 },
-    reason: 'Four a day for each device, with a peak of three times the average, while one region serves everything.',
+    reason:
+      'Each device requests four per day. One region must serve the whole peak, which is three times the average.',
   },
   {
     id: 6,
@@ -116,7 +120,8 @@ export const CRITERIA: readonly Criterion[] = [
     p50: 150,
     p99: 1000,
     p999: 5000,
-    reason: 'A sign-out takes this long to reach the other region, and a lost region takes this much with it.',
+    reason:
+      'The lag determines how long a sign-out takes to reach the other region, and how many writes are lost with a region.',
   },
   {
     id: 10,
@@ -146,8 +151,8 @@ export const CRITERIA: readonly Criterion[] = [
     name: 'replacing a Cassandra node',
     kind: 'other',
     target: '10 minutes with its volume, 60 minutes for 50 GB without',
-    checkedBy: 'an operator does it: see the drills in docs/runbook.md',
-    reason: 'Until it is done, a second failure in the region is an outage.',
+    checkedBy: 'an operator tests this manually: see the drills in docs/runbook.md',
+    reason: 'Until the node is replaced, a second node failure in the region causes an outage.',
   },
   {
     id: 14,
@@ -160,7 +165,7 @@ export const CRITERIA: readonly Criterion[] = [
     name: 'restore',
     kind: 'other',
     target: 'from a backup into a new cluster in 60 minutes',
-    checkedBy: 'an operator does it: see the drills in docs/runbook.md',
+    checkedBy: 'an operator tests this manually: see the drills in docs/runbook.md',
     reason: 'Only a restore shows that a backup works.',
   },
   {
@@ -168,7 +173,7 @@ export const CRITERIA: readonly Criterion[] = [
     name: 'logs',
     kind: 'other',
     target: '99.9 % of lines searchable in 60 s, and none lost while the routers are down for an hour',
-    checkedBy: 'npm run bench measures it in the row logs.lag',
+    checkedBy: 'the logs.lag benchmark of npm run bench measures it',
     reason: 'Operators read the logs during an incident, not after it.',
   },
   {

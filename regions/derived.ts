@@ -1,4 +1,4 @@
-/** Values derived from an environment, such as its serving regions, its witness and the images that it needs. */
+/** Values derived from an environment's definition, such as the role of each region and the AMIs that it needs. */
 
 import type { Environment, RecordedImages, Region, TwoRegions } from './schema.ts';
 
@@ -58,18 +58,18 @@ export function idpKeysInKms({ shape }: Environment): readonly string[] {
   return 'twoRegions' in shape ? (shape.twoRegions.idpKeysInKms?.keys ?? []) : [];
 }
 
-/** The kinds of AMI that a region's instances need. */
+/** The kinds of AMI that a region needs: `ring` for Cassandra nodes, and `service` for all other instances. */
 export function imageKinds(environment: Environment, region: Region): readonly ImageKind[] {
   const kinds: readonly ImageKind[] = servingRegions(environment).includes(region) ? ['service'] : [];
   return region.ringNodes.length > 0 ? [...kinds, 'ring'] : kinds;
 }
 
-/** The account that bakes an environment's images. */
+/** The AWS account that builds (bakes) an environment's AMIs. */
 export function bakingAccount({ imagesAccount, account }: Environment): string {
   return imagesAccount ?? account;
 }
 
-/** The accounts that launch recorded images which another account bakes, sorted. */
+/** The sorted IDs of the AWS accounts that launch AMIs from another account. */
 export function accountsSharingImages(environments: readonly Environment[]): readonly string[] {
   const sharing = environments.filter((environment) => bakingAccount(environment) !== environment.account);
   return [...new Set(sharing.map(({ account }) => account))].sort();
@@ -82,7 +82,9 @@ export interface BakeLocation {
   readonly kinds: readonly ImageKind[];
 }
 
-/** Lists each account and region that must bake recorded images once, in the order of the environments. */
+/**
+ * Lists the distinct account and region pairs in which release AMIs must be baked, in the order of the environments.
+ */
 export function bakeLocations(environments: readonly Environment[]): readonly BakeLocation[] {
   const wanted = environments
     .filter(({ images }) => images === 'recorded')

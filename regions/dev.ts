@@ -1,4 +1,4 @@
-/** The dev environment: all services on a single instance. */
+/** The dev environment: all services on a single instance. `schema.ts` documents the fields. */
 
 import type * as z from 'zod';
 import type { environmentSchema } from './schema.ts';

@@ -1,4 +1,7 @@
-/** Loads and validates the environments, so that other code can assume that every rule holds. */
+/**
+ * Loads and validates the environment definitions, so that other code can assume that they are valid. Recorded images
+ * are AMIs that were built (baked) earlier and are listed in `recorded-images.json`. A "fault" is a validation error.
+ */
 
 import type * as z from 'zod';
 import { withoutPlaceholders } from './baked-images.ts';

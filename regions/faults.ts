@@ -4,7 +4,7 @@ import type * as z from 'zod';
 
 const VALUE_LENGTH_MAX = 120;
 
-/** A validation error. `got` is undefined if the value is missing. */
+/** A validation error. `got` is the actual value, or undefined if it is missing. `rule` is the violated requirement. */
 export interface Fault {
   readonly path: string;
   readonly got: unknown;

@@ -1,4 +1,7 @@
-/** The loadtest environment: a short-lived copy of the full topology, at the smallest size that has three racks. */
+/**
+ * The loadtest environment: a short-lived copy of the full topology, at the smallest size that has a Cassandra ("ring")
+ * node in each of three zones. `schema.ts` documents the fields.
+ */
 
 import type * as z from 'zod';
 import { sizesOf } from './derived.ts';

@@ -1,4 +1,7 @@
-/** Computes the fixed CIDR range of each subnet from its kind and zone slot. */
+/**
+ * Computes the fixed CIDR range of each subnet from its kind and its zone slot. The kind is the subnet's purpose, such
+ * as `ring` for Cassandra. The slot is a number from 0 to 7 that is permanently assigned to an availability zone.
+ */
 
 /**
  * Each region is a /16, in which each subnet kind owns eight /24 blocks, one per zone slot. Adding a kind or a zone

@@ -1,4 +1,8 @@
-/** The prod environment: the full topology, with data that is retained when instances or stacks are deleted. */
+/**
+ * The prod environment: the full topology, with data that is retained when instances or stacks are deleted. Two regions
+ * serve clients. The third is the witness, whose single Cassandra ("ring") node breaks quorum ties. `schema.ts`
+ * documents the fields.
+ */
 
 import type * as z from 'zod';
 import type { environmentSchema } from './schema.ts';
@@ -52,7 +56,8 @@ export const prod = {
   keepsData: true,
   shape: {
     twoRegions: {
-      // One region can serve all load test criteria at once: see "Sizes" in docs/topology.md.
+      // Sized so that one region alone can serve all peak rates in criteria.ts at once. See "Sizes" in
+      // docs/topology.md.
       clusters: {
         webhead: { instanceType: 'c7g.large', machinesMin: 3, machinesMax: 21 },
         keysigner: { instanceType: 'c7g.medium', machinesMin: 3, machinesMax: 6 },

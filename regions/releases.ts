@@ -1,4 +1,7 @@
-/** Reads `regions/releases`, which has one file per baked release with the settings and units that it supports. */
+/**
+ * Reads `regions/releases`, which has one file for each release that was built into an AMI. The file lists the settings
+ * and systemd units that the release supports.
+ */
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -6,7 +9,10 @@ import type { RecordedImages } from './schema.ts';
 
 export const RELEASES_FOLDER = 'regions/releases';
 
-/** The release of commit a014994. It recorded neither a release ID nor a file, so the repository ships its file. */
+/**
+ * The ID of the first release (commit a014994). That version did not record release IDs or write release files, so this
+ * repository includes the file for it.
+ */
 export const FIRST_RELEASE = '773a41798a71';
 
 /** The id of the release in a recorded image. */

@@ -1,4 +1,7 @@
-/** Runs the validation rules that span several fields or environments. */
+/**
+ * Runs the validation rules for environment definitions that a schema cannot express, because they span several fields
+ * or environments.
+ */
 
 import type { Fault } from './faults.ts';
 import { ENVIRONMENT_RULES } from './rules/environment.ts';
@@ -9,6 +12,7 @@ import { RING_RULES } from './rules/ring.ts';
 import type { Candidates, Rule, WithImages } from './rules/rule.ts';
 import { SIZE_RULES } from './rules/size.ts';
 
+/** The rules that do not depend on `recorded-images.json`, the list of built AMIs. */
 const RULES_BEFORE_BAKING: readonly Rule[] = [
   ...ENVIRONMENT_RULES,
   ...NETWORK_RULES,

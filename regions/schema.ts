@@ -1,9 +1,12 @@
-/** The schemas for environment definitions, recorded images and recorded releases. */
+/**
+ * The schemas for the files in `regions/`: environment definitions, and the records of built AMIs and their releases.
+ * In field names, `ring` means the Cassandra cluster and `machine` means an EC2 instance.
+ */
 
 import { isIPv4 } from 'node:net';
 import * as z from 'zod';
 
-/** Each error message describes the allowed values and completes the phrase `must be`. */
+/** A string that matches `pattern`. As in all schemas here, the error text completes the phrase "must be ...". */
 const name = (allowed: string, pattern: RegExp) => z.string({ error: allowed }).regex(pattern, { error: allowed });
 
 const domainName = name('a domain name in lower case', /^(?=.{4,200}$)([a-z0-9]([a-z0-9-]*[a-z0-9])?\.)+[a-z]{2,}$/);
@@ -15,7 +18,7 @@ const integerBetween = (min: number, max: number) => {
   const allowed = `an integer from ${min} to ${max}`;
   return z.int({ error: allowed }).min(min, { error: allowed }).max(max, { error: allowed });
 };
-/** A /16 of RFC 1918. */
+/** Matches a /16 CIDR block in the private ranges of RFC 1918. */
 const privateNetwork = /^(10\.(\d|[1-9]\d|1\d\d|2[0-4]\d|25[0-5])|172\.(1[6-9]|2\d|3[01])|192\.168)\.0\.0\/16$/;
 const sentence = z
   .string({ error: 'a sentence' })
@@ -45,7 +48,10 @@ const ringNode = z.strictObject({
   address,
   /** Whether this is a seed node, which other nodes contact at startup. */
   seed: trueOrFalse,
-  /** Pins a recorded image: a new image reaches a node only when this line changes. @default - the oldest one recorded for its region */
+  /**
+   * Pins the node to a recorded AMI. The node gets a new AMI only when this value changes.
+   * @default - the oldest AMI recorded for the node's region
+   */
   image: amiId.optional(),
 });
 
@@ -70,7 +76,7 @@ const ring = z.strictObject({
   replicationFactor: integerBetween(1, 5),
 });
 
-/** Either the region that breaks ties between the serving regions, or the reason for having none. */
+/** Either a third region with one Cassandra node that breaks quorum ties, or the reason for having no such node. */
 const witness = z.union(
   [
     z.strictObject({ region: regionName, instanceType, volumeGiB: integerBetween(10, 4000) }),
@@ -79,6 +85,7 @@ const witness = z.union(
   { error: 'region, instanceType and volumeGiB, or none with a sentence' },
 );
 
+/** `built`: a deploy builds the AMIs. `recorded`: a deploy uses the AMIs in regions/recorded-images.json. */
 const images = z.enum(['built', 'recorded'], { error: 'built or recorded' });
 
 const lifetime = z.union(
@@ -91,7 +98,7 @@ const lifetime = z.union(
   { error: 'deletedAtHour, or kept with a sentence' },
 );
 
-/** An additional public OAuth client, without a secret. The webhead's settings schema validates it further. */
+/** An additional public OAuth client, without a secret. The service's settings schema validates it further. */
 const oauthClient = z.strictObject({
   id: name('16 hexadecimal digits', /^[0-9a-f]{16}$/),
   /** The name that users see on the consent page. */
@@ -113,9 +120,9 @@ const idpKeysInKms = z.strictObject({
   published: idpKeyNames(4),
 });
 
-/** Image Builder allows 30 tags on a bake instance, and we need some of them. */
+/** Image Builder allows 30 tags on a build instance, and this app needs some of them for its own tags. */
 const TAGS_MAX = 25;
-/** The characters that every AWS service allows. */
+/** A tag key or value, limited to the characters that every AWS service allows. */
 const tagText = (what: string, lengthMax: number) =>
   name(
     `a tag ${what} of 1 to ${lengthMax} ASCII letters, digits, inner spaces and _ . : / = + - @`,
@@ -139,8 +146,9 @@ const twoRegions = z.strictObject({
   natGateways: z.enum(['one', 'one-a-zone'], { error: 'one or one-a-zone' }),
   endpointZones: z.enum(['one', 'all'], { error: 'one or all' }),
   /**
-   * Choose it before the first deploy: a later change invalidates every certificate, since the new key was never published.
-   * Absent: keysigners read the key from a secret and hold it in memory.
+   * Stores the certificate signing keys in KMS. Decide before the first deploy: a later change invalidates every
+   * certificate, because the new key was never published.
+   * @default - the signing service reads the key from a secret and holds it in memory
    */
   idpKeysInKms: idpKeysInKms.optional(),
   search: z.strictObject({
@@ -151,7 +159,7 @@ const twoRegions = z.strictObject({
   }),
   /** Load generators. None runs until an operator scales the group up. */
   generators: z.strictObject({ instanceType, machinesMax: integerBetween(1, 50) }).optional(),
-  /** Requests that one address may send within five minutes before it is rate-limited. */
+  /** The number of requests that one IP address may send in five minutes before the firewall blocks it. */
   requestsPerAddressMax: integerBetween(100, 2_000_000),
 });
 
@@ -160,7 +168,10 @@ const oneMachine = z.strictObject({
   volumeGiB: integerBetween(8, 500),
 });
 
-/** One environment: dev is one instance; loadtest and prod have the clusters of `twoRegions`, which also describes a single region. */
+/**
+ * One environment. Its `shape` is either `oneMachine` (a single instance, as in dev) or `twoRegions` (a cluster per
+ * service, as in loadtest and prod). Despite its name, `twoRegions` also supports a single region.
+ */
 export const environmentSchema = z.strictObject({
   /**
    * At most 16 characters, because CloudFormation truncates role names and the deploy policy matches them by this
@@ -183,7 +194,10 @@ export const environmentSchema = z.strictObject({
   tokensName: domainName,
   /** OAuth clients other than Firefox that may get access tokens. The list must fit in the 16 KB of EC2 user data. */
   oauthClients: listOf(oauthClient, { min: 1, max: 16, allowed: 'from 1 to 16 clients' }).optional(),
-  /** Client addresses and CIDR ranges to which the service's per-address rate limits do not apply. The firewall's limit still does. */
+  /**
+   * IP addresses and CIDR ranges that are exempt from the service's per-IP rate limits, but not from the firewall's
+   * limit.
+   */
   rateLimitExempt: listOf(
     z.union([z.ipv4(), z.ipv6(), z.cidrv4(), z.cidrv6()], { error: 'an IP address or a CIDR range' }),
     { min: 1, max: 32, allowed: 'from 1 to 32 ranges' },
@@ -194,7 +208,9 @@ export const environmentSchema = z.strictObject({
       z.strictObject({
         via: z.literal('ses'),
         sender: mailbox,
-        /** Regions in which the public zone's domain already is an SES identity. The stacks send with it and never change it. */
+        /**
+         * Regions in which the public zone's domain is already an SES identity. The stacks use that identity unchanged.
+         */
         reuseIdentityIn: listOf(regionName, { min: 0, max: 2, allowed: 'at most 2 regions' }).optional(),
       }),
       z.strictObject({ via: z.literal('sink') }),
@@ -204,10 +220,16 @@ export const environmentSchema = z.strictObject({
   /** The email address for alarm and budget notifications. */
   operatorsMailbox: mailbox,
   budgetDollarsAMonth: integerBetween(1, 100_000),
-  /** Added to every stack, resource, instance, volume and image of the environment. Running instances get them when they are replaced. */
+  /**
+   * Tags for every stack, resource, instance, volume and AMI of the environment. A running instance gets new tags only
+   * when it is replaced.
+   */
   tags: tags.optional(),
   images,
-  /** The account that bakes this environment's recorded images and shares them with it, for example prod's. @default - its own */
+  /**
+   * The AWS account that builds this environment's recorded AMIs and shares them, for example the prod account.
+   * @default - the environment's account
+   */
   imagesAccount: name('twelve digits', /^\d{12}$/).optional(),
   /** Whether to retain stateful resources on stack deletion and enable termination protection. */
   keepsData: trueOrFalse,
@@ -232,14 +254,14 @@ const releaseId = name('12 hexadecimal digits', /^[0-9a-f]{12}$/);
 const record = z.strictObject({
   contentHash: name('64 hexadecimal digits', /^[0-9a-f]{64}$/),
   owner: name('twelve digits', /^\d{12}$/),
-  /** Other accounts that may launch it. */
+  /** Other AWS accounts that may launch the image. */
   sharedWith: listOf(name('twelve digits', /^\d{12}$/), { min: 1, max: 100, allowed: '1 to 100 accounts' }).optional(),
   amis: z.record(regionName, amiId),
   /** The image's release, which has a file in `regions/releases`. Absent in records written by the first release. */
   release: releaseId.optional(),
 });
 
-/** The images that a release step baked and recorded, newest first. */
+/** The images that were built and recorded for releases, newest first. */
 export const recordedImagesSchema = z.strictObject({
   service: listOf(record, { min: 0, max: 1000, allowed: 'at most 1000 images' }),
   ring: listOf(record, { min: 0, max: 1000, allowed: 'at most 1000 images' }),
@@ -260,7 +282,7 @@ const settingRequirement = z.union(
   { error: 'required, optional or a default' },
 );
 
-/** The settings and systemd units that a release supports. A bake writes this record. */
+/** The settings and systemd units that a release supports. The record is written when the release's AMIs are built. */
 const recordedRelease = z.strictObject({
   /** The source commit. Absent if the release was built from uncommitted changes. */
   commit: name('40 hexadecimal digits', /^[0-9a-f]{40}$/).optional(),
@@ -280,5 +302,5 @@ export type RecordedRelease = Readonly<z.infer<typeof recordedRelease>>;
 export const recordedReleasesSchema = z.record(releaseId, recordedRelease);
 
 export type RecordedReleases = Readonly<z.infer<typeof recordedReleasesSchema>>;
-/** Every setting of one file. */
+/** All settings that a release supports in one settings file. */
 export type KnownSettings = RecordedRelease['settings'][string];

@@ -36,21 +36,25 @@ interface Options {
 }
 
 const options = new Command('npm run loadtest --')
-  .description('Puts load on a target, and judges it by the criteria in regions/criteria.ts.')
-  .option('--target <target>', 'box (starts its own), rehearsal (a running one), an environment, or a URL')
+  .description('Generates load on a target and evaluates the results against the criteria in regions/criteria.ts.')
+  .option('--target <target>', 'box (starts a local server), rehearsal (must be running), an environment, or a URL')
   .addOption(new Option('--profile <name>', 'the shape of the load').choices(Object.keys(PROFILES)).default('smoke'))
-  .option('--for <duration>', "the whole run, for example 30s or 5m (default: the profile's)", parseDuration)
-  .option('--scale <share>', "of the criteria's rates (default: what the target should manage)", parseScale)
-  .option('--mix <file>', 'JSON of scenarios per second, in place of the traffic model')
-  .option('--accounts <number>', 'to seed (default: 2 million times the scale)', integerUpTo(2_000_000))
-  .option('--during <faults>', `for example 2m:lose-zone,6m:cut; of ${FAULTS.join(', ')}`, parseFaults)
-  .option('--mail-url <url>', 'with a URL: its mail sink', serviceUrlOf)
-  .option('--allow-remote', 'allow load on a URL outside loopback that you own', false)
-  .option('--json <file>', 'write the result there')
-  .option('--report <file>', 'write an HTML report there')
+  .option('--for <duration>', "total duration, for example 30s or 5m (default: the profile's duration)", parseDuration)
+  .option('--scale <share>', 'fraction of the full load to send (default: depends on the target)', parseScale)
+  .option('--mix <file>', 'JSON file of scenarios per second that replaces the default mix')
+  .option(
+    '--accounts <number>',
+    'number of accounts to seed (default: 2 million times the scale)',
+    integerUpTo(2_000_000),
+  )
+  .option('--during <faults>', `faults to inject, for example 2m:lose-zone,6m:cut (${FAULTS.join(', ')})`, parseFaults)
+  .option('--mail-url <url>', 'URL of the mail sink, if the target is a URL', serviceUrlOf)
+  .option('--allow-remote', 'allow a target URL that is not on loopback; you must own the host', false)
+  .option('--json <file>', 'write the result to this file as JSON')
+  .option('--report <file>', 'write an HTML report to this file')
   .option(
     '--compare <files...>',
-    'earlier --json results for the report: one beside this run, or up to two without --target',
+    'earlier --json results to show in the report: one with --target, or up to two without it',
   )
   .addHelpText('after', '\nExit code: 0 pass, 1 a criterion failed, 2 a step was invalid or nothing was judged.')
   .showHelpAfterError('(npm run loadtest -- --help lists the options)')
@@ -62,13 +66,14 @@ const interruption = new AbortController();
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => interruption.abort());
 // A closed terminal or pipe must not prevent the cleanup.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => undefined);
+/** Signals do not reach the rehearsal (the local emulation of AWS), so the parent process closes stdin instead. */
 if (IS_INSIDE_REHEARSAL) process.stdin.resume().once('end', () => interruption.abort());
 
 process.exitCode = await main(options).catch((error: unknown) => {
   for (const line of `loadtest: ${explain(error)}`.split('\n')) console.error(escapeForTerminal(line));
   return EXIT_CODES.invalid;
 });
-// Calls of an interrupted run may still be waiting.
+// Flush stdout and exit explicitly, because an interrupted run may have left pending calls.
 process.stdout.write('', () => process.exit());
 
 async function main(options: Options): Promise<number> {
@@ -99,7 +104,7 @@ async function checkOptions({ target, json, report, compare = [] }: Options): Pr
   if (target === undefined && json !== undefined) throw new Error('--json needs --target');
   const comparedMax = target === undefined ? 2 : 1;
   if (compare.length > comparedMax) throw new Error(`--compare: got ${compare.length} files, allowed: ${comparedMax}`);
-  // A long run must not end with a result that cannot be written.
+  // Check the output files first, so that the result of a long run is not lost.
   for (const [option, file] of Object.entries({ json, report }))
     if (file !== undefined) await checkWritable(option, file);
 }
@@ -118,7 +123,7 @@ async function readResult(file: string): Promise<LoadTestResult> {
   try {
     const result = parseTypedJson(decodeText(await readFile(file))) as LoadTestResult | null;
     if (result?.format !== 1) throw new Error('it has no "format": 1');
-    // Finds missing fields now, instead of after the run.
+    // A trial render detects missing fields now, instead of after the run.
     renderReport([result]);
     return result;
   } catch (cause) {

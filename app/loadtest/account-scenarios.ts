@@ -1,4 +1,7 @@
-/** Scenarios of the accounts service. Each checks that the response is about the right account. */
+/**
+ * Load test scenarios for the accounts API. A scenario is the sequence of requests for one user action, such as a
+ * login. Each scenario also checks that the responses belong to the right account.
+ */
 
 import { verify } from 'node:crypto';
 import { decodeJwt } from 'jose';
@@ -12,6 +15,7 @@ import { check } from './responses.ts';
 const CERTIFICATE_MS = 3_600_000;
 export const FIREFOX_SYNC = { clientId: '5882386c6d801776', scope: SYNC_SCOPE };
 
+/** Returns the scenarios by name. `prepare` sends the setup request that fetches the service's public key. */
 export async function createAccountScenarios(accounts: Accounts, prepare: Timed) {
   const { client, draw, signUp, fetchKb, readCode } = accounts;
   const { publicKey } = await makeBrowserIdKeyPair();
@@ -60,6 +64,7 @@ export async function createAccountScenarios(accounts: Accounts, prepare: Timed)
         const newPassword = randomAuthPW();
         return client.resetAccount({ accountResetToken, email, newPassword, wantsSession: true, keys: true });
       });
+      // The Sync encryption key (kB) survives a password change, but a reset must replace it.
       await timed('keys', async () => check((await fetchKb(session)) !== kB, 'a password reset kept kB'));
     },
 
@@ -72,6 +77,7 @@ export async function checkStatus({ client }: Accounts, { email, sessionToken }:
   check(status.email === email && status.verified, 'the status is of another account, or unverified');
 }
 
+/** Requests an OAuth access token for Sync. Returns the token and its lifetime in seconds. */
 export async function accessTokenOf({ client }: Accounts, { uid, sessionToken }: Account) {
   const { access_token: token, expires_in: seconds } = await client.accessToken(sessionToken, FIREFOX_SYNC);
   check(decodeJwt(token).sub === uid, 'the access token is for another account');

@@ -1,4 +1,6 @@
-/** The accounts of a generator process: existing ones to draw from, and new ones that it signs up. */
+/**
+ * Provides test accounts to a load generator process: it picks existing accounts at random, and signs up new accounts.
+ */
 
 import { randomBytes, randomInt } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,16 +13,22 @@ import type { Plan } from './plan.ts';
 import { check, UnexpectedStatus } from './responses.ts';
 import { seededAccounts } from './seeded-accounts.ts';
 
-/** Used without seeding. At 2 certificates per second per account, this allows 40 per second. */
+/**
+ * The number of accounts to sign up before the run if the target has no seeded (pre-created) accounts. Each account may
+ * request 2 certificates per second, so the process can request 40 per second.
+ */
 const SIGNED_UP_ACCOUNTS = 20;
 const MAIL_POLL_MS = 100;
 
 export interface Account {
   readonly email: string;
-  /** Replaces the password, because generators skip client-side key derivation. */
+  /**
+   * The value that a real client derives from the password. Generators skip the derivation and use this value directly.
+   */
   readonly authPW: string;
   readonly uid: string;
   readonly sessionToken: string;
+  /** The account's Sync encryption key. */
   readonly kB: string;
 }
 
@@ -28,14 +36,16 @@ export interface Accounts {
   readonly client: AccountsClient;
   /** Returns a random existing account. Scenarios must not change its password. */
   draw(): Account;
-  /** Creates an account, verifies it with its email, and fetches its keys. */
+  /** Creates an account, verifies its email address, and fetches its keys. */
   signUp(timed: Timed): Promise<Account>;
   fetchKb(session: Session | undefined): Promise<string>;
-  /** Waits for the email that has this header. @returns the header's value */
+  /**
+   * Polls the mail sink (a test inbox) for an email to this recipient that has `header`. Returns the header's value.
+   */
   readCode(email: string, header: string): Promise<string>;
 }
 
-/** @param prepare runs the requests that come before the load */
+/** @param prepare sends setup requests, which run before the load starts and are not measured. */
 export async function openAccounts(plan: Plan, http: Http, prepare: Timed): Promise<Accounts> {
   const { accountsUrl, mailUrl } = plan;
   const seeded = plan.seeded && {

@@ -1,4 +1,4 @@
-/** Creates BrowserID keys and assertions for load generators and tests. */
+/** Creates BrowserID keys and assertions (signed proofs of a user's identity) for load generators and tests. */
 
 import { createHash, type KeyObject, randomBytes, sign } from 'node:crypto';
 import * as z from 'zod';
@@ -63,7 +63,7 @@ export interface AssertionInput {
   readonly email: string;
   /** The relying party's origin. */
   readonly audience: string;
-  /** ms since the epoch */
+  /** The expiry time, in ms since the epoch. */
   readonly expiresAt: number;
   /** Additional certificate claims, for example `fxa-generation`. */
   readonly claims?: Readonly<Record<string, unknown>>;

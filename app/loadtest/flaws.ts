@@ -1,5 +1,5 @@
-/** The kinds of invalid assertion that a load test can send. */
+/** The kinds of invalid BrowserID assertion that a load test can send to a token server. */
 
-/** The four errors that token servers distinguish. */
+/** Token servers distinguish these four errors. `unreachable` means that the issuer's public key cannot be fetched. */
 export const FLAWS = ['unreachable', 'malformed', 'expired', 'forged'] as const;
 export type Flaw = (typeof FLAWS)[number];

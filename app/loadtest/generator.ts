@@ -1,4 +1,7 @@
-/** One generator process: prepares its scenarios, runs its share of the load, and checks afterwards that new accounts still exist. */
+/**
+ * Runs one load generator process. It prepares the scenarios, sends its share of the load, and then audits a sample of
+ * the accounts that it created, to check that none was lost.
+ */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { checkStatus, createAccountScenarios } from './account-scenarios.ts';
@@ -12,7 +15,10 @@ import { createSample } from './sample.ts';
 import { measureSpeed } from './speed.ts';
 import { createSyncScenarios } from './sync-scenarios.ts';
 
-/** A cold service may respond with 503 at first, and token servers take a while to learn of a new storage node. */
+/**
+ * The maximum number of attempts for a setup request. A service that has just started may respond with 503, and token
+ * servers take a while to discover a new storage node.
+ */
 const PREPARE_TRIES = 20;
 const PREPARE_PAUSE_MS = 3000;
 const AUDITED_ACCOUNTS_MAX = 500;
@@ -22,6 +28,7 @@ export async function runGenerator(plan: Plan, print: (line: GeneratorLine) => v
   const speed = await measureSpeed();
   const clock = clockFrom(plan.startsAt);
   const recorder = createRecorder(plan.sliceSeconds);
+  // The callback records the latency of the internal hop from the public HTTP service to the signing service.
   const http = createHttp((ms) => recorder.hop(clock.now(), ms));
   const accounts = await openAccounts(plan, http, prepare);
   const { tokensUrl } = plan;
@@ -60,7 +67,10 @@ export async function runGenerator(plan: Plan, print: (line: GeneratorLine) => v
   await http.close();
 }
 
-/** Runs a request before the load starts. It is not recorded, and is repeated while the service is unavailable. */
+/**
+ * Sends a setup request before the load starts. The request is not measured, and is retried while the service is
+ * unavailable. An incorrect response (kind `wrong`) is not retried.
+ */
 const prepare: Timed = async (name, request) => {
   for (let tries = 1; ; tries += 1) {
     try {

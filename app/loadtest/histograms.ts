@@ -1,10 +1,13 @@
-/** HDR histograms of durations. Generators send them encoded, and the command adds them: percentiles cannot be averaged. */
+/**
+ * HDR histograms of durations for the load test. Percentiles cannot be averaged, so each generator sends encoded
+ * histograms and the load test command merges them.
+ */
 
 import { build, decodeFromCompressedBase64, encodeIntoCompressedBase64, type Histogram } from 'hdr-histogram-js';
 
 export type { Histogram };
 
-/** Durations are kept in units of 10 µs, to 1 %. */
+/** Durations are stored in units of 10 µs, with a precision of 1 %. */
 const UNITS_PER_MS = 100;
 
 export function createHistogram(): Histogram {

@@ -1,13 +1,21 @@
-/** A generator's HTTP client. Like a browser it avoids a load balancer address that has failed, but it never repeats a request. */
+/**
+ * The load generator's HTTP client. Like a browser, it avoids a load balancer IP address that has failed. It never
+ * retries a request.
+ */
 
 import { NetworkError } from '../client/errors.ts';
 import { createFailoverPool } from '../platform/failover/pool.ts';
 import { tryParseJson } from '../platform/json-depth.ts';
 import { getOrAdd } from './recorder.ts';
 
-/** Longer than a password hash may wait in a webhead's queue, so that the service's own error is seen. */
+/**
+ * The request timeout. It exceeds the longest wait in the service's password hashing queue, so that an overloaded
+ * service returns its error before the client gives up.
+ */
 export const REQUEST_MS_MAX = 20_000;
-/** Per origin. A lower limit would queue requests in the generator while the service is slow. */
+/**
+ * The connection limit per origin. A lower limit would queue requests inside the generator while the service is slow.
+ */
 const CONNECTIONS_MAX = 4096;
 const HOP = /\bhop;dur=([\d.]+)/;
 
@@ -19,11 +27,17 @@ interface Request {
 
 export type Http = ReturnType<typeof createHttp>;
 
-/** @param onHop gets the webhead's measurement of its hop to a keysigner, in ms. */
+/**
+ * @param onHop receives the latency, in ms, of the internal hop from the webhead (the public HTTP service) to the
+ * keysigner (the signing service). The webhead reports it in the `Server-Timing` header.
+ */
 export function createHttp(onHop: (ms: number) => void) {
   const pools = new Map<string, ReturnType<typeof createFailoverPool>>();
 
-  /** @returns the parsed body, or undefined if it is not JSON. @throws NetworkError */
+  /**
+   * Returns the status and the parsed body. The body is undefined if it is not JSON.
+   * @throws NetworkError if no response arrives.
+   */
   const send = async (url: string, { method = 'GET', headers, body }: Request = {}) => {
     const { origin, pathname, search } = new URL(url);
     const pool = getOrAdd(pools, origin, () =>
@@ -40,7 +54,7 @@ export function createHttp(onHop: (ms: number) => void) {
     return { status: response.statusCode, body: tryParseJson(response.body.toString()) };
   };
 
-  /** The subset of `fetch` that the client library uses, at half the CPU cost. */
+  /** Implements the subset of `fetch` that the client library uses, with half the CPU time of the built-in `fetch`. */
   const fetch = async (url: string, request: Request) => {
     const { status, body } = await send(url, { ...request, body: request.body ?? undefined });
     if (body === undefined) throw new NetworkError(`status ${status} without JSON`);

@@ -1,4 +1,7 @@
-/** The load generator: `loadtest.js PLAN`, where PLAN is base64url of JSON. Without a plan it prints this host's scrypt and RSA speed. */
+/**
+ * The load generator's entry point: `loadtest.js PLAN`, where PLAN is the load plan as base64url-encoded JSON. Without
+ * a plan, it prints this host's scrypt and RSA speed.
+ */
 
 import { describeError } from '../platform/log-errors.ts';
 import { runGenerator } from './generator.ts';
@@ -6,7 +9,7 @@ import type { Plan } from './plan.ts';
 import { measureSpeed } from './speed.ts';
 
 const [encoded] = process.argv.slice(2);
-// The reader of the results has gone, so stop the load.
+// An error on stdout means that the process that reads the results has exited, so stop sending load.
 process.stdout.on('error', () => process.exit(1));
 
 try {

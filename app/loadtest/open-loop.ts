@@ -1,24 +1,30 @@
-/** Starts scenarios on a fixed schedule, whether or not earlier ones have finished, and times their requests from when they were due. */
+/**
+ * The load generator's open-loop scheduler. It starts scenarios (request sequences) on a fixed schedule, whether or not
+ * earlier scenarios have finished. Latency is measured from the scheduled time, which avoids coordinated omission.
+ */
 
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { type Plan, SCENARIOS, type ScenarioName, type Step } from './plan.ts';
 import type { Recorder } from './recorder.ts';
 import { classifyError } from './responses.ts';
 
-/** Beyond this limit, the generator drops a scenario, which makes the step invalid. */
+/** The maximum number of running scenarios. Further scenarios are dropped, which invalidates the current load step. */
 const IN_FLIGHT_MAX = 20_000;
+/** A scenario that is further behind schedule than this is also dropped. */
 const LATE_MS_MAX = 5000;
-/** A generator that is behind still reads responses after this many starts. */
+/**
+ * A generator that is behind schedule yields to the event loop after this many starts, so that it can read responses.
+ */
 const STARTS_PER_TURN = 32;
 /** Multiples of this number, modulo 1, are evenly distributed. */
 const GOLDEN_RATIO = 0.618_034;
 
-/** Times one request, records its outcome under a name, and passes on its result or error. */
+/** Times one request and records its outcome under `name`. Returns the request's result or rethrows its error. */
 export type Timed = <Result>(name: string, request: () => Promise<Result>) => Promise<Result>;
 export type Scenario = (timed: Timed) => Promise<unknown>;
 
 export interface Clock {
-  /** ms since the start of the run; negative before it. */
+  /** Returns the time in ms since the start of the run. The value is negative before the run starts. */
   now(): number;
   sleep(ms: number): Promise<unknown>;
 }
@@ -43,7 +49,7 @@ export async function runOpenLoop(schedule: Schedule, { scenarios, recorder, clo
   let starts = 0;
   for (const { at, name, step } of arrivals(schedule)) {
     const scenario = scenarios.get(name);
-    // Preparation may reach into the warm-up.
+    // Skip unsupported scenarios, and warm-up scenarios that were scheduled while setup was still running.
     if (scenario === undefined || (at < readyAt && step.kind === 'warm-up')) continue;
     starts += 1;
     if (at > clock.now() || starts % STARTS_PER_TURN === 0) await clock.sleep(at - clock.now());
@@ -53,7 +59,7 @@ export async function runOpenLoop(schedule: Schedule, { scenarios, recorder, clo
       continue;
     }
     recorder.started(at, lateMs);
-    // A timer may fire up to 1 ms early.
+    // A timer may fire up to 1 ms early. In that case, measure from the actual start.
     const run: Promise<unknown> = runScenario(scenario, { name, at, dueAt: at + Math.min(0, lateMs), recorder, clock })
       .then((isComplete) => isComplete && recorder.completed(at))
       .finally(() => running.delete(run));
@@ -61,11 +67,15 @@ export async function runOpenLoop(schedule: Schedule, { scenarios, recorder, clo
   }
   await Promise.all(running);
   const endsAt = 1000 * schedule.steps.reduce((sum, { seconds }) => sum + seconds, 0);
-  // If the timer fired early, what the caller sends next would count as part of the last step.
+  // Loop because the timer may fire early. The caller's next request would then count as part of the last step.
   while (clock.now() < endsAt) await clock.sleep(endsAt - clock.now());
 }
 
-/** The first request is due with its scenario, and each later one when the one before has ended. @returns whether all succeeded */
+/**
+ * Runs one scenario and records its requests. The first request is timed from `dueAt` and counted in the time slice
+ * that contains `at`. Each later request is timed from the end of the previous request.
+ * @returns whether all requests succeeded.
+ */
 export async function runScenario(
   scenario: Scenario,
   options: Omit<LoopDeps, 'scenarios'> & { readonly name: string; readonly at: number; readonly dueAt: number },
@@ -89,13 +99,13 @@ export async function runScenario(
   }
 }
 
-/** This process's share of all arrivals, in order of time. */
+/** Yields this process's share of the scheduled scenario starts, in time order. */
 function* arrivals({ steps, process, processes }: Schedule): Generator<{ at: number; name: ScenarioName; step: Step }> {
   let stepAt = 0;
   for (const step of steps) {
     const streams = SCENARIOS.map((name, index) => {
       const count = arrivalCount(step, name);
-      // Different phases keep scenarios of equal rates from starting together.
+      // Offset each scenario's schedule, so that scenarios with equal rates do not start together.
       const phase = ((index + 1) * GOLDEN_RATIO) % 1;
       const timeOf = (n: number) => (n < count ? stepAt + ((n + phase) * 1000 * step.seconds) / count : Infinity);
       const next = (process + index) % processes;
@@ -112,7 +122,7 @@ function* arrivals({ steps, process, processes }: Schedule): Generator<{ at: num
   }
 }
 
-/** Every scenario of the mix runs at least once per step, however small the scale. */
+/** Returns how often a scenario starts during a step. Rounds up, so that any nonzero rate gives at least one start. */
 function arrivalCount({ rates, seconds }: Step, name: ScenarioName): number {
   return Math.ceil((rates[name] ?? 0) * seconds - 1e-9);
 }

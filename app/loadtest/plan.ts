@@ -1,6 +1,9 @@
-/** The protocol between the load test command and a generator: its plan, and its reports as JSON lines. */
+/**
+ * The protocol between `npm run loadtest` and its load generator processes. Each process receives a `Plan` and prints
+ * its results as JSON lines.
+ */
 
-/** docs/load-test.md lists each scenario's requests. */
+/** A scenario is the sequence of requests for one user action. docs/load-test.md lists the requests. */
 export const SCENARIOS = [
   'poll',
   'certificate',
@@ -22,9 +25,10 @@ export type ScenarioName = (typeof SCENARIOS)[number];
 /** Scenarios started per second. */
 export type Rates = Readonly<Partial<Record<ScenarioName, number>>>;
 
+/** A phase of the run with constant rates. */
 export interface Step {
   readonly name: string;
-  /** Only `sustained` and `burst` steps are judged. */
+  /** Rate and latency criteria apply only to `sustained` and `burst` steps. */
   readonly kind: 'warm-up' | 'ramp' | 'sustained' | 'burst';
   readonly seconds: number;
   /** The total across all processes. */
@@ -33,52 +37,73 @@ export interface Step {
 
 export interface Endpoints {
   readonly accountsUrl: string;
-  /** The base URL, without the Sync path. @default - the target has no token server */
+  /**
+   * The token server's base URL, without the Sync path.
+   * @default - the target has no token server
+   */
   readonly tokensUrl?: string | undefined;
-  /** The mail sink. @default - sign-ups ask to be verified without an email, which only a development box allows */
+  /**
+   * The URL of the mail sink, a test inbox that receives the service's email.
+   * @default - sign-ups skip email verification, which only a development server allows
+   */
   readonly mailUrl?: string | undefined;
-  /** Storage nodes on other hosts get no requests. */
+  /** The Sync storage hosts that may receive load. Storage nodes on other hosts get no requests. */
   readonly storageHosts: readonly string[];
 }
 
 export interface Plan extends Endpoints {
-  /** Increment it when a generator of an older release would misread the plan. */
+  /** The plan's format version. Increment it when a generator from an older release would misread the plan. */
   readonly format: 1;
-  /** The same for all processes. ms since the epoch */
+  /** The start of the run, in ms since the epoch. All processes get the same value. */
   readonly startsAt: number;
-  /** Results are kept per slice of this length; steps last whole slices. */
+  /** Results are grouped into time slices of this length. Each step lasts a whole number of slices. */
   readonly sliceSeconds: number;
   readonly steps: readonly Step[];
-  /** This process starts every `processes`-th scenario. */
+  /** The zero-based index of this process. Scenario starts are divided round-robin among all `processes`. */
   readonly process: number;
   readonly processes: number;
-  /** @default - the process signs up a few accounts first */
+  /**
+   * The accounts that were created in advance: a reference to the secret that derives their credentials, and their
+   * count.
+   * @default - the process signs up a few accounts first
+   */
   readonly seeded?: { readonly secret: string; readonly accounts: number } | undefined;
-  /** The key of loadtest.local: a secret reference, or `well-known`. @default - token servers trust none */
+  /**
+   * The signing key of the test BrowserID issuer, loadtest.local: a secret reference, or `well-known` for a fixed test
+   * key.
+   * @default - the token servers do not trust the test issuer
+   */
   readonly issuerKey?: string | undefined;
 }
 
-/** The name under which accounts that signed up during the run are checked after it. */
+/** The request name of the final check that accounts created during the run still exist. */
 export const AUDIT_REQUEST = 'audit';
 
 export interface RequestCounts {
   readonly ok: number;
+  /** Requests that got a 5xx, 429 or 403 response, or no response. */
   readonly failed: number;
+  /** Requests that got any other unexpected response. */
   readonly wrong: number;
-  /** An encoded histogram of successful requests. */
+  /** An encoded histogram of the latency of successful requests. */
   readonly latency?: string | undefined;
 }
 
-/** A process's new results for one time slice. Requests count in the slice in which they were scheduled. */
+/**
+ * The results that a process has recorded for one time slice since its previous report. A request belongs to the slice
+ * in which it was scheduled.
+ */
 export interface SliceLine {
   readonly type: 'slice';
   readonly index: number;
-  /** Scenario counts. */
+  /** The number of scenarios that were scheduled in this slice. */
   readonly due: number;
   readonly completed: number;
+  /** The number of scenarios that were not started because the generator was overloaded. */
   readonly dropped: number;
-  /** Encoded histograms. */
+  /** An encoded histogram of the delay between each scenario's scheduled and actual start. */
   readonly lateness?: string | undefined;
+  /** An encoded histogram of the hop latency between the public HTTP service and the signing service. */
   readonly hop?: string | undefined;
   readonly requests: readonly (RequestCounts & { readonly name: string })[];
   readonly errors: readonly { readonly request: string; readonly error: string; readonly count: number }[];
@@ -93,5 +118,8 @@ export interface ReadyLine {
   readonly skipped: readonly ScenarioName[];
 }
 
-/** `done` is the last line. systemd reports a program that SIGTERM ended as successful, so the exit status proves nothing. */
+/**
+ * A generator prints `done` last, to show that it finished. The exit status cannot show this, because systemd also
+ * reports success for a program that was stopped by SIGTERM.
+ */
 export type GeneratorLine = SliceLine | ReadyLine | { readonly type: 'done' };

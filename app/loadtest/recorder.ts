@@ -1,21 +1,26 @@
-/** Counts a generator's scenarios and requests, and records their durations, by the slice in which they were due. */
+/**
+ * Records a load generator's counts and latencies. Results are grouped into fixed time slices by scheduled start time.
+ */
 
 import { createHistogram, encodeHistogram, recordMs } from './histograms.ts';
 import type { SliceLine } from './plan.ts';
 
-/** Error texts come from the target. Further ones of a slice are counted as "other". */
+/**
+ * The maximum number of distinct error messages per slice. The system under test controls the messages, so they need a
+ * bound. Further messages are counted as "other".
+ */
 const ERROR_TEXTS_MAX = 20;
 const ERROR_CHARACTERS_MAX = 120;
 
 export interface RequestError {
-  /** `wrong`: the response was incorrect. `failed`: it was unavailable, overloaded or too slow. */
+  /** `wrong`: the response was incorrect. `failed`: the service was unavailable, overloaded or too slow. */
   readonly kind: 'failed' | 'wrong';
   readonly text: string;
 }
 
 export type Recorder = ReturnType<typeof createRecorder>;
 
-/** `at` is always in ms since the start of the run. */
+/** Creates a recorder. In every method, `at` is the time in ms since the start of the run, and selects the slice. */
 export function createRecorder(sliceSeconds: number) {
   const slices = new Map<number, ReturnType<typeof createSlice>>();
   const sliceAt = (at: number) => getOrAdd(slices, Math.max(0, Math.floor(at / 1000 / sliceSeconds)), createSlice);
@@ -47,8 +52,9 @@ export function createRecorder(sliceSeconds: number) {
       const error = errors.size < ERROR_TEXTS_MAX || errors.has(`${request} ${short}`) ? short : 'other';
       getOrAdd(errors, `${request} ${error}`, () => ({ request, error, count: 0 })).count += 1;
     },
+    // Records the hop latency between the public HTTP service and the signing service.
     hop: (at: number, ms: number): void => recordMs(sliceAt(at).hop, ms),
-    /** Returns what was recorded since the last call, and forgets it. */
+    /** Returns the results recorded since the last call, and clears them. */
     take: (): readonly SliceLine[] => {
       const lines = [...slices].map(
         ([index, { counts, lateness, hop, requests, errors }]): SliceLine => ({
@@ -69,6 +75,7 @@ export function createRecorder(sliceSeconds: number) {
 
 function createSlice() {
   return {
+    // These count scenarios. `due` is the number that were scheduled, whether they were started or dropped.
     counts: { due: 0, completed: 0, dropped: 0 },
     lateness: createHistogram(),
     hop: createHistogram(),

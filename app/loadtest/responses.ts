@@ -1,4 +1,7 @@
-/** Classifies errors as wrong responses, which the criteria forbid, or failures, which have an error budget. */
+/**
+ * Classifies a load test's request errors. A `wrong` error is an incorrect response, and always fails the test. A
+ * `failed` error means that the service was unavailable, and counts against an error budget.
+ */
 
 import { AccountsError, NetworkError } from '../client/errors.ts';
 import type { RequestError } from './recorder.ts';
@@ -12,7 +15,7 @@ export class UnexpectedStatus extends Error {
   }
 }
 
-/** @throws Error, which counts as a wrong response */
+/** Asserts a condition on a response. The error that it throws is classified as `wrong`. */
 export function check(isRight: boolean, problem: string): asserts isRight {
   if (!isRight) throw new Error(problem);
 }
@@ -21,7 +24,7 @@ export function classifyError(error: unknown): RequestError {
   if (error instanceof AccountsError || error instanceof UnexpectedStatus) {
     const { statusCode, message } = error;
     const text = error instanceof AccountsError ? `status ${statusCode}, errno ${error.errno}: ${message}` : message;
-    // 403 comes from the firewall. Any other 4xx rejects a request that is valid.
+    // A 403 comes from the firewall and a 429 from a rate limit. Any other 4xx wrongly rejects a valid request.
     return { kind: statusCode >= 500 || statusCode === 429 || statusCode === 403 ? 'failed' : 'wrong', text };
   }
   if (error instanceof NetworkError) return { kind: 'failed', text: rootCause(error) };
@@ -30,6 +33,6 @@ export function classifyError(error: unknown): RequestError {
 
 function rootCause(error: Error): string {
   if (error.cause instanceof Error) return rootCause(error.cause);
-  // Messages of system errors have addresses and ports in them, and so cannot be counted together.
+  // Use the code of a system error, because its message contains an IP address and port and could not be grouped.
   return 'syscall' in error && 'code' in error ? `${error.syscall} ${error.code}` : error.message;
 }

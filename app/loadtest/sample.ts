@@ -5,7 +5,10 @@ import { randomInt } from 'node:crypto';
 export interface Sample<Item> {
   readonly items: readonly Item[];
   add(item: Item): void;
-  /** @throws RangeError while the sample is empty */
+  /**
+   * Returns a random item without removing it.
+   * @throws RangeError if the sample is empty.
+   */
   draw(): Item;
 }
 

@@ -1,4 +1,7 @@
-/** Derives the credentials of seeded accounts from one secret, so that load generators need no list of them. */
+/**
+ * Derives the credentials of seeded accounts (test accounts inserted before a load test) from one secret, so that load
+ * generators do not need a list of the accounts.
+ */
 
 import { createHmac, hkdfSync } from 'node:crypto';
 import { tryParseJson } from '../platform/json-depth.ts';
@@ -8,8 +11,9 @@ const DOMAIN = 'loadtest.invalid';
 
 /** Accounts are numbered from 0. Strings are hex, except for email addresses. */
 export interface SeededAccounts {
-  /** Shared by all accounts, so that seeding needs one scrypt. */
+  /** The password-derived login credential. All accounts share it, so that seeding computes only one scrypt hash. */
   readonly authPW: string;
+  /** The password-derived key that decrypts kB, an account's Sync encryption key. */
   readonly unwrapBkey: Uint8Array;
   emailOf(n: number): string;
   uidOf(n: number): string;
@@ -18,9 +22,10 @@ export interface SeededAccounts {
 }
 
 /**
- * A different secret yields different accounts and email addresses. Each call costs at most one HMAC.
+ * Returns the accounts for a secret. A different secret yields different accounts and email addresses. Each method
+ * computes at most one HMAC.
  * @param secret the text of the secret `loadtest-key/private`: `{"x":"HEX"}`.
- * @throws RangeError if the secret has another shape.
+ * @throws RangeError if the secret has another format.
  */
 export function seededAccounts(secret: string): SeededAccounts {
   const key = Buffer.from(hkdfSync('sha256', privateValue(secret), '', 'picl-idp/loadtest/seeded-accounts/1', 32));
@@ -31,7 +36,7 @@ export function seededAccounts(secret: string): SeededAccounts {
     unwrapBkey: Buffer.from(derive('unwrapBkey'), 'hex'),
     emailOf: (n) => `${prefix}-${n}@${DOMAIN}`,
     uidOf: (n) => {
-      // A UUID of version 4, like the uid of a real account.
+      // Format the uid as a version 4 UUID, as in a real account.
       const hex = derive(`uid ${n}`);
       return `${hex.slice(0, 12)}4${hex.slice(13, 16)}8${hex.slice(17, 32)}`;
     },

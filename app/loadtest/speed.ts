@@ -1,4 +1,4 @@
-/** Measures one core's speed at the two operations that dominate the service's cost. */
+/** Measures one core's speed at scrypt and RSA signing, the two operations that dominate the service's CPU use. */
 
 import { generateKeyPairSync, randomBytes, sign } from 'node:crypto';
 import { arch, cpus } from 'node:os';
@@ -8,7 +8,7 @@ import type { ReadyLine } from './plan.ts';
 const SIGNATURES = 200;
 const HASHES = 2;
 
-/** Counts CPU time, so other processes do not change the result. Nothing else may run in this process meanwhile. */
+/** Measures CPU time, so that other processes do not affect the result. This process must be otherwise idle. */
 export async function measureSpeed(): Promise<Pick<ReadyLine, 'cpu' | 'scryptMs' | 'rsaSignaturesPerSecond'>> {
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
   const bytes = randomBytes(32);

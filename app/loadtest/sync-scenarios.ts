@@ -1,4 +1,4 @@
-/** Scenarios of the token server and the storage service. */
+/** Load test scenarios for Firefox Sync: getting a token from the token server, and using it at a storage node. */
 
 import { randomBytes, randomInt } from 'node:crypto';
 import * as z from 'zod';
@@ -25,7 +25,7 @@ const RECORD_TTL_SECONDS = 600;
 
 const tokenSchema = z.object({ id: z.string(), key: z.string(), uid: z.number(), api_endpoint: z.url() });
 type SyncToken = z.infer<typeof tokenSchema>;
-/** Returns the headers with which a user asks for a token. */
+/** Returns the headers that authenticate a user's request to the token server. */
 type Credentials = (timed: Timed) => Promise<Record<string, string>>;
 
 interface SyncDeps {
@@ -67,7 +67,7 @@ export async function createSyncScenarios(plan: Plan & { tokensUrl: string }, { 
     (timed) =>
       timed(`assertion.${flaw}`, async () => {
         const { status } = await http.send(url, { headers: browserId({ flaw }) });
-        // A token server that trusts any issuer tries to fetch the unreachable one's key, and reports that it cannot.
+        // A token server that accepts all issuers responds with 503 if it cannot fetch the issuer's public key.
         if (status !== 401 && !(status === 503 && flaw === 'unreachable')) throw new UnexpectedStatus(status);
       });
   const newUser: Scenario = (timed) => {
@@ -77,7 +77,7 @@ export async function createSyncScenarios(plan: Plan & { tokensUrl: string }, { 
   const isAllowed = (token: SyncToken) => plan.storageHosts.includes(new URL(token.api_endpoint).hostname);
   const storage: Scenario = async (timed) => {
     const token = await laterVisit(timed);
-    // Each user may be on another storage node.
+    // Check the host every time, because users may be assigned to different storage nodes.
     if (isAllowed(token)) await uploadAndRead(http, token, timed);
   };
 
@@ -85,7 +85,7 @@ export async function createSyncScenarios(plan: Plan & { tokensUrl: string }, { 
     firstVisit(oauthCredentials(accounts, accounts.draw()), (_name, request) => request()),
   );
   return {
-    /** A new account's first sync, as Firefox does it. */
+    /** Requests a new account's first Sync token with OAuth, as Firefox does. */
     startSyncing: (account: Account, timed: Timed) => firstVisit(oauthCredentials(accounts, account), timed),
     scenarios: {
       'sync-new': plan.issuerKey === undefined ? undefined : newUser,
@@ -104,7 +104,9 @@ async function issuerKeyOf({ issuerKey }: Plan) {
   return createAssertionKey((await readJsonSecret(issuerKey, privateKeySchema)).x);
 }
 
-/** Keeps the access token for half of its lifetime. */
+/**
+ * Returns OAuth credentials for an account. The access token is cached for half of its lifetime (500 ms per second).
+ */
 function oauthCredentials(accounts: Accounts, account: Account): Credentials {
   let kept = { headers: {}, until: 0 };
   return async (timed) => {

@@ -1,4 +1,4 @@
-/** Creates valid or deliberately invalid assertions for new and returning load test users. */
+/** Creates valid or deliberately invalid BrowserID assertions for new and returning load test users. */
 
 import { randomUUID } from 'node:crypto';
 import { type AssertionKey, createAssertionKey, LOADTEST_HOST, makeAssertion } from './assertion-maker.ts';
@@ -8,10 +8,10 @@ import type { Flaw } from './flaws.ts';
 const UNREACHABLE_HOST = 'nobody.invalid';
 
 interface AssertionRequest {
-  /** The number of a returning user. Omit it for a new user. */
+  /** The numeric ID of a returning user. Omit it for a new user. */
   readonly user?: number | undefined;
   readonly flaw?: Flaw | undefined;
-  /** ms since the epoch */
+  /** The expiry time, in ms since the epoch. */
   readonly expiresAt: number;
 }
 

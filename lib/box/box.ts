@@ -1,4 +1,6 @@
-/** The box: all services on a single EC2 instance. */
+/**
+ * The construct for a box, the deployment that runs all services on one EC2 instance behind the Caddy reverse proxy.
+ */
 
 import { Construct, type IDependable } from 'constructs';
 import { readBoxConfig } from '../../app/box/config.ts';

@@ -1,4 +1,6 @@
-/** Daily EBS snapshots of the Cassandra volumes, stored in both serving regions. */
+/**
+ * Daily EBS snapshots of the volumes of the Cassandra cluster (the ring), stored in both regions that serve traffic.
+ */
 
 import { CfnBackupPlan, CfnBackupSelection, CfnBackupVault } from 'aws-cdk-lib/aws-backup';
 import { CfnRole } from 'aws-cdk-lib/aws-iam';
@@ -10,7 +12,10 @@ import { allowed, assumedBy, type PolicyStatement, policy } from '../machine/pol
 import { BACKUP_TAG, backupTagValue, ec2Arn, ringKeyAlias } from '../names.ts';
 import { retainWith } from '../retention.ts';
 
-/** Long enough to notice data damage, and shorter than the retention of the rows that mark deleted accounts. */
+/**
+ * How long snapshots are kept: long enough to notice damaged data, but not as long as the rows that mark deleted
+ * accounts.
+ */
 export const RETENTION_DAYS = 35;
 /** The shortest retention that the vault's lock allows. */
 const RETENTION_DAYS_MIN = 7;
@@ -46,11 +51,12 @@ export interface RingBackupProps {
  * copies.
  *
  * The vault lock uses governance mode: early deletion is denied until an authorized user removes the lock, which is
- * audited. Not even AWS can remove a compliance-mode lock, so a mistyped retention or data that must be erased would be
- * stuck. To use compliance mode anyway, add `changeableForDays`, a grace period of at least three days.
+ * audited. Not even AWS can remove a compliance-mode lock, so a mistyped retention could not be corrected and data
+ * could not be erased. To use compliance mode anyway, add `changeableForDays`, a grace period of at least three days.
  *
  * Environments without `keepsData` have no backups, because a vault with snapshots would block their nightly deletion.
- * The witness has none either: it holds only claims, which both serving regions back up.
+ * The witness (the tie-breaking node in a third region) has none either, because both serving regions back up the rows
+ * that it holds.
  */
 export class RingBackup extends Construct {
   readonly vaultName: string;

@@ -1,4 +1,4 @@
-/** A State Manager association that reverts configuration drift on Cassandra nodes every 30 minutes. */
+/** An SSM State Manager association that reverts configuration drift on Cassandra ("ring") nodes every 30 minutes. */
 
 import { CfnAssociation, CfnDocument } from 'aws-cdk-lib/aws-ssm';
 import { Construct } from 'constructs';
@@ -6,7 +6,7 @@ import type { Environment, Region } from '../../regions/schema.ts';
 import { allowed, type PolicyStatement } from '../machine/policy.ts';
 import { ec2Arn } from '../names.ts';
 
-/** Runs with the settings that the instance's user data wrote at first boot. */
+/** The command that reverts the drift. It reads the settings that the instance's user data wrote at first boot. */
 const CORRECT_COMMAND =
   '/opt/picl-idp/node/bin/node --env-file=/etc/picl-idp/ring-node.env /opt/picl-idp/release/cassandra-node.js configuration correct';
 const TIMEOUT_SECONDS = 300;
@@ -70,8 +70,8 @@ export class RingConfiguration extends Construct {
 }
 
 /**
- * The permissions that the SSM agent needs for State Manager. Acknowledge `configurationFindings` on roles that have
- * them.
+ * The permissions that the SSM agent needs for State Manager. A role with these permissions also needs the cdk-nag
+ * suppressions from `configurationFindings`.
  */
 export function configurationStatements({ environment, region }: RingConfigurationProps): readonly PolicyStatement[] {
   const document = `arn:aws:ssm:${region.name}:${environment.account}:document/${documentName(environment)}`;

@@ -1,4 +1,4 @@
-/** The KMS key for a region's Cassandra volumes. */
+/** The KMS key for the EBS volumes of a region's Cassandra ("ring") nodes. */
 
 import { CfnAlias, CfnKey } from 'aws-cdk-lib/aws-kms';
 import { Construct } from 'constructs';
@@ -42,6 +42,7 @@ function keyPolicy(environment: Environment): readonly PolicyStatement[] {
   // In a key policy, `*` means this key.
   const theKey = '*';
   return [
+    // Delegates access control to the account's IAM policies.
     accountDecides(environment),
     {
       Sid: 'AutoScalingMakesDisks',

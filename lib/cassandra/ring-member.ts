@@ -1,4 +1,6 @@
-/** One Cassandra node: a persistent IP address and volume, and a replaceable instance. */
+/**
+ * One node of the Cassandra cluster (the "ring"): a persistent IP address and volume, and a replaceable EC2 instance.
+ */
 
 import { CfnNetworkInterface } from 'aws-cdk-lib/aws-ec2';
 import { Construct } from 'constructs';
@@ -67,6 +69,7 @@ export class RingMember extends Construct {
       zoneId: network.privateZoneId,
       name: ringNodeHost(environment, node),
       to: { addresses: [node.address] },
+      // The IP address never changes, so use the long TTL.
       holdsFor: 'life',
     });
     const interfaceTag = `${INTERFACE_TAG}=${ownName}`;

@@ -1,4 +1,4 @@
-/** Builds the RING_NODE_* settings of a Cassandra node. */
+/** Builds the environment variables (RING_NODE_*) that configure a Cassandra node. */
 
 import { readRingNodeConfig } from '../../app/cassandra/node/config.ts';
 import type { Environment, Region, RingNode } from '../../regions/schema.ts';
@@ -35,6 +35,7 @@ export function ringNodeSettings({ environment, region, node, interfaceTag }: Ri
     RING_NODE_RACK: zoneOf(region, node).id,
     RING_NODE_SEEDS: seeds.map(({ address }) => address).join(','),
     RING_NODE_REPLICATION_FACTOR: replicationFactor,
+    // Whether the node stores all data, or only the globally unique rows that a tie-breaking node needs.
     RING_NODE_HOLDS: holds,
     RING_NODE_DATA_FOLDER: DATA_FOLDER,
     RING_NODE_VOLUME: 'mounted',

@@ -1,13 +1,13 @@
 /**
- * The planned Cassandra topology of an environment: nodes, zones, sizes and replication factors. The operator CLI reads
- * it too.
+ * The planned topology of an environment's Cassandra cluster (the "ring"): nodes, zones, sizes and replication factors.
+ * The stacks and the operator CLI both use it. The witness is an optional third region that breaks quorum ties.
  */
 
 import { isWitness, twoRegionsOf } from '../../regions/derived.ts';
 import type { Environment, Region, RingNode, Zone } from '../../regions/schema.ts';
 import { CQL_PORT } from '../ports.ts';
 
-/** The witness has one node. */
+/** The replication factor in the witness region, which has one node. */
 const WITNESS_REPLICAS = 1;
 
 interface RingNodeSize {
@@ -32,7 +32,9 @@ export function zoneOf(region: Region, { name, zone: zoneName }: RingNode): Zone
 interface DataCentre {
   /** The region's name. */
   readonly name: string;
-  /** `claims` marks the witness, which stores only claims and breaks ties between the other regions. */
+  /**
+   * The data that the region stores. The witness stores only `claims`: globally unique rows that are written with LWTs.
+   */
   readonly holds: 'everything' | 'claims';
   readonly replicationFactor: number;
 }

@@ -1,4 +1,7 @@
-/** One region's data center of the Cassandra cluster (the "ring"). */
+/**
+ * One region's data center of the Cassandra cluster (the "ring"). A region either serves clients or is the witness,
+ * which has a single node that breaks quorum ties.
+ */
 
 import { Construct } from 'constructs';
 import { isWitness } from '../../regions/derived.ts';
@@ -50,6 +53,7 @@ export class Ring extends Construct {
   readonly balancer: TcpBalancer | undefined;
   /** The name of the backup vault, or undefined if the region has no backups. */
   readonly vaultName: string | undefined;
+  // The security group of the instances' dynamic, outbound-only IP addresses.
   private readonly machines: SecurityGroup;
 
   constructor(scope: Construct, id: string, props: RingProps) {

@@ -11,15 +11,15 @@ import { HTTP_PORT, HTTPS_PORT } from '../ports.ts';
 /** TLS 1.2 and 1.3 with forward secrecy, and post-quantum key agreement, so that a future quantum computer cannot read traffic recorded today. */
 const TLS_POLICY = 'ELBSecurityPolicy-TLS13-1-2-Res-PQ-2025-09';
 
-/** Longer than the slowest response, and shorter than the services' 75 s keep-alive timeout. */
+/** The idle timeout. It is longer than the slowest response, and shorter than the services' 75 s keep-alive timeout. */
 const IDLE_SECONDS = 60;
 /**
  * The path for Route 53 health checks. The response is computed at most once a second and is exempt from rate limits.
  */
 export const HEARTBEAT_PATH = '/__heartbeat__';
 /**
- * A load balancer sends requests to a lost zone's targets until their health checks fail: at most 5 + 5 + 3 = 13 s with these values. The interval
- * and the threshold are the lowest that AWS allows.
+ * The health check interval. After a zone fails, its targets still get requests for up to two intervals plus one
+ * timeout (13 s). The interval and the unhealthy threshold are the lowest that AWS allows.
  */
 const PROBE_SECONDS = 5;
 const PROBE_TIMEOUT_SECONDS = 3;
@@ -36,6 +36,7 @@ export interface BalancerProps {
   readonly domainNames: readonly [string, ...string[]];
   /** The public hosted zone for ACM's DNS validation. */
   readonly publicZoneId: string;
+  /** The port on which the target instances listen. */
   readonly machinesPort: number;
   readonly deletionProtection: boolean;
   /** How long a deregistered instance may take to finish its requests. */
@@ -74,7 +75,7 @@ export class Balancer extends Construct {
         'deletion_protection.enabled': String(deletionProtection),
         'idle_timeout.timeout_seconds': String(IDLE_SECONDS),
         'routing.http.drop_invalid_header_fields.enabled': 'true',
-        // Append the peer's address to X-Forwarded-For, so that clients cannot spoof their address.
+        // Append the peer's IP address to X-Forwarded-For, so that clients cannot spoof their IP address.
         'routing.http.xff_header_processing.mode': 'append',
       }),
     });

@@ -1,4 +1,4 @@
-/** A service cluster: stateless instances of one role, in dedicated subnets behind a dedicated load balancer. */
+/** A service cluster: the stateless EC2 instances of one service (role), with dedicated subnets and a load balancer. */
 
 import type { CfnUpdatePolicy } from 'aws-cdk-lib';
 import { CfnScalingPolicy } from 'aws-cdk-lib/aws-autoscaling';
@@ -18,7 +18,7 @@ import { allow, SecurityGroup } from '../network/security-group.ts';
 import { HTTPS_PORT, MACHINES_PORT } from '../ports.ts';
 import { allowInternet, Balancer } from './balancer.ts';
 
-/** Matches the 30 s that services may take to shut down. */
+/** The deregistration delay. It matches the 30 s that a service may take to shut down. */
 const DRAIN_SECONDS = 30;
 const WARM_UP_SECONDS = 90;
 const HEALTHY_PERCENT_MIN = 100;
@@ -31,9 +31,16 @@ export interface ClusterPlan {
   readonly role: MachineRole;
   readonly subnets: SubnetKind;
   readonly settings: Settings;
-  /** Obsolete settings that older releases still require. @default - none */
+  /**
+   * Obsolete settings that are written only if the AMI contains an older release that requires them.
+   * @default - none
+   */
   readonly forOlderReleases?: Settings;
-  /** Settings to omit for a release that does not support them. @default - none: such a release fails synthesis */
+  /**
+   * The names of settings to omit if the release in the AMI does not support them. Any other unsupported setting with a
+   * non-default value fails synthesis.
+   * @default - none
+   */
   readonly onlyWhereKnown?: readonly string[];
   readonly statements: readonly PolicyStatement[];
   /** Whether operators may open SSM sessions on the instances. */
@@ -52,6 +59,7 @@ export interface ClusterProps {
   readonly plan: ClusterPlan;
   readonly size: ClusterSize;
   readonly image: StartImage;
+  /** The security group of the VPC interface endpoints. */
   readonly endpoints: SecurityGroup;
 }
 
@@ -64,9 +72,12 @@ export interface ClusterProps {
  * database or another service neither replaces instances nor blocks a deploy.
  */
 export class Cluster extends Construct {
+  /** The instances' security group. */
   readonly machines: SecurityGroup;
   readonly balancer: Balancer;
+  /** The load balancer's security group. */
   readonly balancerGroup: SecurityGroup;
+  /** The name of the Auto Scaling group. */
   readonly groupName: string;
   readonly plan: ClusterPlan;
 

@@ -19,7 +19,7 @@ const DRAIN_SECONDS = 30;
 
 /** A listener port, which is forwarded to the same port on the targets. */
 interface TcpPort {
-  /** Must never change, because logical IDs are derived from it. */
+  /** The construct ID. It must never change, because logical IDs are derived from it. */
   readonly id: string;
   readonly port: number;
 }
@@ -28,7 +28,7 @@ export interface TcpBalancerProps {
   readonly environment: Environment;
   readonly region: Region;
   readonly network: RegionNetwork;
-  /** The subnet kind. Its subnets must reserve an address for a load balancer. */
+  /** The subnets to use. Each must have an IP address reserved for a load balancer. */
   readonly subnets: SubnetKind;
   /** The host name in the private hosted zone. */
   readonly host: InternalHost;

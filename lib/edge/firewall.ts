@@ -21,7 +21,7 @@ export interface FirewallProps {
   readonly balancerArns: Readonly<Record<string, string>>;
   /** The request limit per IP address in five minutes. */
   readonly requestsPerAddressMax: number;
-  /** IP addresses that are exempt from the limit: the load generators. */
+  /** IP addresses that are exempt from the rate limit, namely those of the load test's generators. */
   readonly spared: readonly string[];
 }
 
@@ -100,7 +100,7 @@ export class Firewall extends Construct {
 
   private addLog(environment: Environment, region: Region, resourceArn: string): void {
     const { name, account } = environment;
-    // WAF writes only to groups with this prefix.
+    // WAF requires the `aws-waf-logs-` prefix.
     const logGroupName = `aws-waf-logs-${name}-accounts`;
     const logGroupArn = `arn:aws:logs:${region.name}:${account}:log-group:${logGroupName}`;
     const key = new CfnKey(this, 'LogKey', {
@@ -148,6 +148,7 @@ function isHeartbeat(): CfnWebACL.StatementProperty {
   };
 }
 
+/** Matches requests that match none of the statements. A single statement is negated without an enclosing AND. */
 function noneOf(statements: readonly CfnWebACL.StatementProperty[]): CfnWebACL.StatementProperty {
   const [first, ...others] = statements.map((statement) => ({ notStatement: { statement } }));
   return others.length === 0 && first !== undefined

@@ -1,4 +1,7 @@
-/** A region's SES identity and its bounce and complaint notifications. */
+/**
+ * A region's SES identity, and the queue of bounce and complaint notifications. Dbwriters (the service that writes
+ * accounts and sends email) consume the queue.
+ */
 
 import { CfnRecordSet } from 'aws-cdk-lib/aws-route53';
 import { CfnConfigurationSet, CfnConfigurationSetEventDestination, CfnEmailIdentity } from 'aws-cdk-lib/aws-ses';

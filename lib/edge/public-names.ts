@@ -24,8 +24,8 @@ export interface PublicNamesProps {
  * Routes clients to the nearest healthy region.
  * Resources: a record for the regional domain name, an HTTPS health check of `/__heartbeat__` on that name, and a
  * latency record for the shared name.
- * Failure behavior: if a region loses its database, keysigners or network, it stops receiving new clients after about a
- * minute. If all regions are unhealthy, Route 53 routes to the nearest one anyway.
+ * Failure behavior: if a region loses its database, signing service or network, it stops receiving new clients after
+ * about a minute. If all regions are unhealthy, Route 53 routes to the nearest region anyway.
  */
 export class PublicNames extends Construct {
   readonly healthCheckId: string;
@@ -51,7 +51,7 @@ interface RegionCheck {
   /** The service's public domain name, shared by all regions. */
   readonly name: string;
   readonly region: Region;
-  /** 10 or 30. */
+  /** The health check interval. Route 53 allows 10 or 30. */
   readonly everySeconds: number;
 }
 

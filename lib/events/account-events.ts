@@ -1,4 +1,7 @@
-/** The SNS topic and SQS queue that deliver account events to a region's token servers. */
+/**
+ * The SNS topic and SQS queue that deliver account events, such as password changes, from dbwriters (the service that
+ * writes accounts) to a region's Sync token servers.
+ */
 
 import { CfnTopic, CfnTopicPolicy } from 'aws-cdk-lib/aws-sns';
 import { Construct } from 'constructs';
@@ -8,12 +11,13 @@ import { deadEventQueueName, eventQueueName, eventTopicName } from '../names.ts'
 import { addQueueBehindTopic } from './queue-behind-topic.ts';
 
 /**
- * Events revoke old credentials, so SQS must redeliver quickly if a token server crashes. Processing takes only
- * seconds.
+ * The queue's visibility timeout. Events revoke old credentials, so SQS must redeliver them quickly if a token server
+ * crashes. Processing takes only seconds.
  */
 const VISIBILITY_SECONDS = 15;
 /**
- * About four hours of retries. An event that needs a global quorum keeps failing during a partition between regions.
+ * Allows about four hours of retries. Processing may need a global Cassandra quorum, and then fails for as long as the
+ * regions are partitioned.
  */
 const RECEIVES_MAX = 1000;
 /** The key that AWS manages for SNS. */
@@ -27,8 +31,8 @@ export interface AccountEventsProps {
 /**
  * Delivers a region's account events at least once.
  * Resources: a topic that dbwriters publish to, a queue that token servers consume, and a dead-letter queue.
- * Failure behavior: during an SNS outage, events stay in the feed and dbwriters publish them later. While token servers
- * are down, events stay in the queue for up to two weeks.
+ * Failure behavior: during an SNS outage, events stay in Cassandra and dbwriters publish them later. While token
+ * servers are down, events stay in the queue for up to two weeks.
  */
 export class AccountEvents extends Construct {
   constructor(scope: Construct, id: string, { environment, region }: AccountEventsProps) {

@@ -1,5 +1,6 @@
 /**
- * A region's journal of account deletions, verifications and password changes, which a Cassandra restore must not undo.
+ * The journal, a log group that records a region's account deletions, verifications and password changes. It is kept
+ * outside Cassandra so that restoring a backup cannot undo those changes.
  */
 
 import { CfnLogGroup } from 'aws-cdk-lib/aws-logs';
@@ -9,9 +10,9 @@ import { JOURNAL_DAYS, journalName } from '../names.ts';
 import { retainWith } from '../retention.ts';
 
 /**
- * Resources: a log group, retained if `keepsData` is set. Dbwriters can append to it; no instance can read, change or
- * delete it.
- * Failure behavior: during a CloudWatch outage, events stay in the feed in Cassandra for up to a month.
+ * Resources: a log group, retained if `keepsData` is set. The service that writes accounts can append to it. No
+ * instance can read, change or delete it.
+ * Failure behavior: during a CloudWatch outage, unwritten events stay in Cassandra for up to a month.
  */
 export class Journal extends Construct {
   constructor(scope: Construct, id: string, { environment }: { readonly environment: Environment }) {

@@ -15,7 +15,9 @@ interface QueueBehindTopicProps {
   readonly environment: Environment;
   readonly region: Region;
   readonly topicArn: string;
+  /** The names of the main queue and the dead-letter queue. */
   readonly names: { readonly queue: string; readonly dead: string };
+  /** The construct ID of each resource. */
   readonly ids: Readonly<Record<'queue' | 'queuePolicy' | 'dead' | 'deadPolicy' | 'subscription', string>>;
   /** The queue's visibility timeout. */
   readonly visibilitySeconds: number;

@@ -15,6 +15,7 @@ export interface GeneratorsProps {
   /** The primary region. */
   readonly region: Region;
   readonly network: RegionNetwork;
+  /** The security group of the VPC interface endpoints. */
   readonly endpoints: SecurityGroup;
   readonly image: StartImage;
   readonly size: NonNullable<TwoRegions['generators']>;
@@ -27,6 +28,7 @@ export interface GeneratorsProps {
  * Failure behavior: a failed generator is replaced, but its share of the test is lost.
  */
 export class Generators extends Construct {
+  /** The instances' security group. */
   readonly machines: SecurityGroup;
 
   constructor(scope: Construct, id: string, props: GeneratorsProps) {
@@ -47,6 +49,7 @@ export class Generators extends Construct {
       name: `generators of ${environment.name} in ${region.name}`,
       // Generators use this key to sign assertions for simulated users.
       statements: [readsSecrets(environment, region, ['loadtest-key/private'])],
+      // Operators may open SSM sessions.
       sessions: true,
       image,
       instanceType: size.instanceType,

@@ -1,4 +1,4 @@
-/** Network access for Image Builder's build instances. */
+/** Network access for the Image Builder instances that build (bake) AMIs. */
 
 import { Construct } from 'constructs';
 import { allow, INTERNET, SecurityGroup } from '../network/security-group.ts';
@@ -23,6 +23,7 @@ export class BakeAccess extends Construct {
   constructor(scope: Construct, id: string, { vpcId, endpoints }: BakeAccessProps) {
     super(scope, id);
     const baking = new SecurityGroup(this, 'BakingGroup', { vpcId, name: 'machines that bake images' });
+    // Build instances call AWS APIs and download OS packages, Node and Cassandra. `why` is the rule's description.
     allow(this, 'Https', { from: baking, to: INTERNET, port: HTTPS_PORT, why: 'AWS, packages, Node and Cassandra' });
     allow(this, 'Http', {
       from: baking,

@@ -1,4 +1,4 @@
-/** A standalone VPC for baking release images. */
+/** A standalone VPC in which Image Builder builds (bakes) the AMIs for releases. */
 
 import {
   CfnInternetGateway,

@@ -19,6 +19,7 @@ export interface Step {
   readonly variables: Readonly<Record<string, string>>;
   /** `build` runs on the build instance; `test` runs on an instance launched from the new image. */
   readonly phase: 'build' | 'test';
+  /** Whether to download the release (the application's zip file) before the script runs. */
   readonly takesRelease: boolean;
 }
 

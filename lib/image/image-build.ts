@@ -1,4 +1,4 @@
-/** Constructs that bake an AMI, either during a deploy or in a release pipeline. */
+/** Constructs that build (bake) an AMI with Image Builder, either during a deploy or in a release pipeline. */
 
 import { Fn, Stack } from 'aws-cdk-lib';
 import { CfnRole } from 'aws-cdk-lib/aws-iam';
@@ -104,8 +104,8 @@ function stackUuid({ stackId }: Stack): string {
 }
 
 /**
- * Configures the AMI's name, tags, launch permissions and SSM parameter. The AMI is not copied: each region bakes its
- * own.
+ * Configures the AMI's name, tags, launch permissions and SSM parameter. The AMI is not copied to other regions,
+ * because each region runs a separate bake.
  */
 function addDistribution(scope: Construct, owner: string, image: MachineImage, parameterName?: string): string {
   return new CfnDistributionConfiguration(scope, 'Distribution', {

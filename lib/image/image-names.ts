@@ -1,9 +1,12 @@
-/** Names that images, pipelines and tools share. */
+/**
+ * Names and tags that AMIs, Image Builder pipelines and the release tools share. There are two kinds of AMI: `ring` for
+ * Cassandra nodes, and `service` for all other instances.
+ */
 
 import type { ImageKind } from '../../regions/derived.ts';
 import type { MachineImage } from './machine-image.ts';
 
-/** The owner name of images that the release pipelines bake for all environments. */
+/** An image's owner is the environment that built it, or this value if a release pipeline built it. */
 export const RELEASE_OWNER = 'release';
 
 /** Tag on images: owner and kind, for example `release-service`. */
@@ -17,7 +20,7 @@ export const INSTANCE_PROFILE_POLICIES = [
   'arn:aws:iam::aws:policy/EC2InstanceProfileForImageBuilder',
 ] as const;
 
-/** The construct IDs of the images. Changing one triggers a new bake. */
+/** The construct IDs of the images. Changing an ID rebuilds that image. */
 export const IMAGE_IDS: Readonly<Record<ImageKind, string>> = { service: 'Service', ring: 'Ring' };
 
 /** A pipeline's name, which is also the name prefix of its related resources. */

@@ -1,4 +1,4 @@
-/** The Image Builder resources that every bake needs: components, recipe, build infrastructure and log group. */
+/** The Image Builder resources that every AMI build (bake) needs: components, recipe, infrastructure and log group. */
 
 import { CfnDeletionPolicy, Stack } from 'aws-cdk-lib';
 import { CfnInstanceProfile, CfnRole } from 'aws-cdk-lib/aws-iam';
@@ -22,9 +22,9 @@ const HASH_CHARACTERS = 16;
 
 export interface ImageRecipeProps {
   readonly image: MachineImage;
-  /** An environment name, or `release`. */
+  /** The name of the environment that builds the image, or `release` for a release pipeline. */
   readonly owner: string;
-  /** Needs internet access to download Ubuntu packages, Node and Cassandra. */
+  /** The build instance's subnet. It needs internet access to download Ubuntu packages, Node and Cassandra. */
   readonly subnetId: string;
   /** Must allow outbound HTTPS, and HTTP for Ubuntu's signed packages. No inbound rule is needed. */
   readonly securityGroupId: string;
@@ -34,7 +34,7 @@ export interface ImageRecipeProps {
    * @default - none
    */
   readonly logSuffix?: string;
-  /** Encrypts the image. @default - the account's default key for EBS */
+  /** The KMS key that encrypts the image. @default - the account's default key for EBS */
   readonly kmsKeyId?: string;
 }
 
@@ -43,10 +43,13 @@ export interface ImageRecipeProps {
  * Resources: the release asset, a component per step, the recipe, and an infrastructure configuration with a role, an
  * instance profile and a log group. All are stateless.
  *
- * Component and recipe versions are immutable, so their names include a content hash. If an older commit is redeployed
- * while its recipe still exists, Image Builder increments the `x` in the version (since November 2025, according to its
- * issue tracker). It rejects a duplicate component, however. CloudFormation may leave one behind if a recipe still
- * refers to it (not verified on AWS). `picl-idp doctor` reports such components for an operator to delete.
+ * Component and recipe versions are immutable, so their names include a content hash. Redeploying an older commit can
+ * reuse a name that still exists:
+ * - For a recipe, Image Builder increments the `x` in version `1.0.x` (since November 2025, per its issue tracker).
+ * - For a component, Image Builder rejects the duplicate.
+ *
+ * CloudFormation may leave an old component behind if a recipe still refers to it (not verified on AWS).
+ * `picl-idp doctor` reports such components, so that an operator can delete them.
  */
 export class ImageRecipe extends Construct {
   readonly recipeArn: string;

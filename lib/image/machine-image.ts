@@ -33,7 +33,10 @@ export interface MachineImage {
   /** In execution order. */
   readonly components: readonly ImageComponent[];
   readonly release: Release;
-  /** Other accounts that may launch it. A shared image has its own encryption key, so it is a different image. @default - none */
+  /**
+   * Other AWS accounts that may launch the image. Sharing requires a different KMS key, so it changes the content hash.
+   * @default - none
+   */
   readonly sharedWith?: readonly string[];
   /** SHA-256 of the fields above: 64 hexadecimal digits. It identifies the image in names, tags and records. */
   readonly contentHash: string;
@@ -42,9 +45,9 @@ export interface MachineImage {
 export type Images = Readonly<Record<ImageKind, MachineImage>>;
 
 /**
- * Defines both images for a release. The `service` image contains every role except Cassandra, and user data selects
- * one. The `ring` image contains Java, the Cassandra jars, Node and the release, which attaches the node's volume and
- * address, configures Cassandra and reports its health.
+ * Defines both images for a release. The `service` image contains every service, and user data selects which service
+ * starts. The `ring` image is for Cassandra nodes, and contains Java, the Cassandra jars, Node and the release. There,
+ * the release's code attaches the node's volume and IP address, configures Cassandra and reports its health.
  */
 export function imagesOf(release: Release, sharedWith: readonly string[] = []): Images {
   return { service: machineImage('service', release, sharedWith), ring: machineImage('ring', release, sharedWith) };

@@ -1,6 +1,6 @@
 /**
- * Pinned versions of the third-party software in the images. Ubuntu packages are not pinned: a bake installs the
- * current ones.
+ * Pinned versions of the third-party software in the AMIs. Ubuntu packages are not pinned: each AMI build (bake)
+ * installs the latest versions.
  */
 
 import { readFileSync } from 'node:fs';

@@ -1,4 +1,7 @@
-/** The KMS key for images that other accounts launch. AWS cannot share an image that is encrypted with its managed key. */
+/**
+ * The KMS key for AMIs that other AWS accounts launch. An AMI that is encrypted with the AWS managed key cannot be
+ * shared.
+ */
 
 import { RemovalPolicy, Stack } from 'aws-cdk-lib';
 import { CfnAlias, CfnKey } from 'aws-cdk-lib/aws-kms';
@@ -7,7 +10,7 @@ import { type PolicyStatement, policy } from '../machine/policy.ts';
 import { autoScalingRoleArn, SHARED_IMAGE_KEY_ALIAS } from '../names.ts';
 
 export interface SharedImageKeyProps {
-  /** The other accounts. */
+  /** The IDs of the accounts that may launch the AMIs. */
   readonly sharedWith: readonly string[];
 }
 
@@ -22,8 +25,10 @@ const USE = [
 
 /**
  * Resources: a KMS key with yearly rotation, and its alias.
- * Auto Scaling in another account also needs a grant, which CloudFormation cannot create: `picl-idp doctor --fix` does.
- * Failure behavior: no instance launches from a recorded image without the key, so it is retained when it leaves the stack.
+ * Auto Scaling in another account also needs a KMS grant. CloudFormation cannot create grants, so run
+ * `picl-idp doctor --fix` to create it.
+ * Failure behavior: existing AMIs cannot be launched without the key, so the key is retained if it is removed from the
+ * stack.
  */
 export class SharedImageKey extends Construct {
   readonly keyArn: string;
@@ -48,7 +53,8 @@ function keyPolicy(owner: string, region: string, sharedWith: readonly string[])
   const viaEc2 = { 'kms:ViaService': `ec2.${region}.amazonaws.com` };
   const statements: Omit<PolicyStatement, 'Effect' | 'Resource'>[] = [
     { Sid: 'OwnerAdministers', Principal: { AWS: rootOf(owner) }, Action: 'kms:*' },
-    // As in the managed key for EBS. It covers the service-linked roles of Image Builder and Auto Scaling, which may not exist yet.
+    // This statement mirrors the policy of the AWS managed key for EBS. It covers the service-linked roles of Image
+    // Builder and Auto Scaling without naming them, because they may not exist yet.
     {
       Sid: 'OwnerUsesThroughEc2',
       Principal: { AWS: '*' },

@@ -1,4 +1,7 @@
-/** Resolves the AMI that an instance launches from, and the release that the AMI contains. */
+/**
+ * Resolves the AMI that an instance launches from, and the application release that the AMI contains. A `built` image
+ * is built (baked) during the deploy. A `recorded` image was baked earlier, and its ID is committed in `regions/`.
+ */
 
 import {
   type BakedAmi,
@@ -19,7 +22,7 @@ import type {
 import { RELEASE_OF_SOURCES } from '../machine/readable-settings.ts';
 import { type Images, imageParameterName, type MachineImage } from './machine-image.ts';
 
-/** A release ID is a prefix of this length of the release's hash. */
+/** The length of a release ID, which is a prefix of the release's hash. */
 export const RELEASE_ID_CHARACTERS = 12;
 
 export interface StartImage {
@@ -65,7 +68,7 @@ function builtImage(environment: Environment, image: MachineImage): StartImage {
   return withCurrentRelease(`resolve:ssm:${imageParameterName(environment, image)}`, image);
 }
 
-/** An image that is not baked yet will be baked from the current sources, so templates are written for them. */
+/** If no AMI is recorded yet, assumes this checkout's release, because the first bake will use this checkout. */
 function recordedImage(baked: BakedAmi | undefined, { built, releases }: ImageSources): StartImage {
   if (baked === undefined) return withCurrentRelease(NOT_BAKED_IMAGE_ID, built.service);
   const { id, record } = baked;

@@ -1,4 +1,7 @@
-/** Computes when each stack of a short-lived environment is deleted, from the dependencies between stacks. */
+/**
+ * Computes the nightly deletion schedule for the stacks of a short-lived environment. Deletion runs in repeated passes,
+ * and each pass tries to delete every stack in dependency order.
+ */
 
 export interface DeletableStack {
   readonly name: string;
@@ -15,8 +18,8 @@ export interface DeletionPass {
 const HOURS_A_DAY = 24;
 const MINUTES_AN_HOUR = 60;
 /**
- * Allows for the longest chain of slow deletions, plus retries. A stack that survives this window remains until the
- * next night.
+ * How long the passes continue: enough for the longest chain of slow deletions, plus retries. A stack that survives
+ * this window remains until the next night.
  */
 const WINDOW_HOURS = 6;
 /** The retry interval for a stack that is still in use or still being deleted. */
@@ -48,7 +51,7 @@ export function deletionPasses(stacks: readonly DeletableStack[], deletedAtHour:
   });
 }
 
-/** Returns the length of each stack's longest chain of dependents. */
+/** Returns each stack's level, which is the length of its longest chain of dependents. Level 0 is deleted first. */
 function levelsOf(stacks: readonly DeletableStack[]): ReadonlyMap<string, number> {
   const dependents = new Map(stacks.map(({ name }) => [name, stacks.filter(({ needs }) => needs.includes(name))]));
   const levels = new Map<string, number>();

@@ -1,4 +1,4 @@
-/** The S3 log archive. */
+/** The S3 bucket in which log routers (the instances that collect and forward logs) archive all logs. */
 
 import { CfnBucket, CfnBucketPolicy } from 'aws-cdk-lib/aws-s3';
 import { Construct } from 'constructs';
@@ -8,9 +8,9 @@ import { policy } from '../machine/policy.ts';
 import { logArchiveName } from '../names.ts';
 import { retainWith } from '../retention.ts';
 
-/** Thirteen months, to compare a season with last year's. */
+/** Logs are kept for thirteen months, which allows year-over-year comparisons. */
 const RETENTION_DAYS = 400;
-/** Older logs are rarely read. */
+/** Logs move to S3 Standard-IA at this age, because older logs are rarely read. */
 const DAYS_UNTIL_COLD = 30;
 /** How long overwritten objects can be restored after a mistake or a compromised router. */
 const OVERWRITTEN_RETENTION_DAYS = 30;

@@ -21,14 +21,17 @@ import { HTTPS_PORT, LOG_PORT } from '../ports.ts';
 import { readsSecrets } from '../services/reads-secrets.ts';
 
 const MOUNT_POINT = '/var/lib/picl-idp';
-/** A subdirectory, because the service does not own the root of the file system. */
+/** Queues are in a subdirectory, because the service's user does not own the volume's root directory. */
 const QUEUE_FOLDER = `${MOUNT_POINT}/queues`;
 /**
  * Sized for a twelve-hour OpenSearch outage: 43,200 s at 2,000 lines/s per router and 750 bytes per line is 64.8 GB. A
  * line is about 500 bytes, and source metadata and escaping add 250 in the queue.
  */
 const VOLUME_GIB = 68;
-/** The rest is for file system overhead and for lines that OpenSearch rejected permanently. */
+/**
+ * The fraction of the volume that queues may use. The rest is for file system overhead and for log lines that
+ * OpenSearch rejected permanently.
+ */
 const QUEUE_SHARE = 0.9;
 const GIB_BYTES = 2 ** 30;
 
@@ -36,6 +39,7 @@ export interface LogRoutersProps {
   readonly environment: Environment;
   readonly region: Region;
   readonly network: RegionNetwork;
+  /** The security group of the VPC interface endpoints. */
   readonly endpoints: SecurityGroup;
   readonly image: StartImage;
   readonly size: TwoRegions['logRouters'];
@@ -47,7 +51,7 @@ export interface LogRoutersProps {
 
 /**
  * A region's log routers, spread over its zones behind a load balancer. Senders add their own security group rules. The
- * witness has no routers and uses the primary region's.
+ * witness region, which has only a tie-breaking Cassandra node, uses the primary region's routers.
  * Resources: a `TcpBalancer`, a shared security group, and a `StatefulMachine` per router whose volume holds the
  * queues.
  * Failure behavior: a failed router is replaced in the same zone and resumes its queues, while the others receive new
@@ -55,6 +59,7 @@ export interface LogRoutersProps {
  * instances. A deploy replaces one router at a time.
  */
 export class LogRouters extends Construct {
+  /** The router instances' security group. */
   readonly machines: SecurityGroup;
   readonly balancerGroup: SecurityGroup;
   readonly balancer: TcpBalancer;
@@ -97,12 +102,14 @@ export class LogRouters extends Construct {
       port: LOG_PORT,
       why: 'the balancer passes lines on to log routers and probes them',
     });
+    // Routers send their own logs through the load balancer, like every other instance.
     allow(this, 'RoutersToBalancer', {
       from: machines,
       to: balancerGroup,
       port: LOG_PORT,
       why: 'lines of log routers go the same way as all others',
     });
+    // Routers call EC2 to attach their volumes, and SSM for operator sessions.
     allow(this, 'RoutersToEndpoints', {
       from: machines,
       to: endpoints,

@@ -14,7 +14,7 @@ export interface RemoteSearchProps {
   readonly environment: Environment;
   readonly network: RegionNetwork;
   readonly routers: SecurityGroup;
-  /** The domain's AWS endpoint, as a token from the primary region's stack. */
+  /** The domain's AWS endpoint, as a CDK token from the primary region's stack. */
   readonly endpoint: string;
 }
 

@@ -19,6 +19,7 @@ export function addSearchName(scope: Construct, { environment, network, endpoint
     zoneId: network.privateZoneId,
     name: internalName(environment, 'search'),
     to: { name: endpoint },
+    // A deploy may change the endpoint, so use the short TTL.
     holdsFor: 'aWhile',
   });
 }

@@ -17,7 +17,7 @@ const ROOT_GIB = 12;
 
 interface LaunchTemplateProps {
   readonly environment: Environment;
-  /** Follows the environment name in each instance's Name tag. */
+  /** Each instance's Name tag is the environment name followed by this value. */
   readonly name: string;
   readonly image: StartImage;
   readonly instanceType: string;
@@ -51,6 +51,7 @@ export function createLaunchTemplate(scope: Construct, id: string, props: Launch
   const interfaceTags = keyValues(environment.tags ?? {});
   const { role } = props.userData;
   const regionName = Stack.of(scope).region;
+  // The AMI may contain an older release, so adapt the settings files to its systemd units and supported settings.
   const { units } = image.release;
   const roleFiles = selectFiles(props.userData, image.release);
   const agentFiles = selectEach(logAgentFiles({ environment, regionName, role, units }), image.release);
@@ -96,7 +97,8 @@ export function createLaunchTemplate(scope: Construct, id: string, props: Launch
 }
 
 /**
- * Checks that every image supports the settings in its user data. @throws NotBaked that lists all incompatibilities.
+ * Checks that the release in each launch template's AMI supports the settings in the template's user data.
+ * @throws NotBaked if new AMIs must be built. The error lists all incompatibilities.
  */
 export function checkMachinesCanRead(scope: Construct): void {
   const templates = scope.node.findAll().filter((one) => CfnLaunchTemplate.isCfnLaunchTemplate(one));

@@ -1,4 +1,7 @@
-/** Configures the log agent, which sends an instance's logs to the log routers, and the log file cleaner. */
+/**
+ * Configures an instance's log agent and log file cleaner. The agent sends logs to the log routers, which are the
+ * instances that collect and forward all logs.
+ */
 
 import { readLogAgentConfig } from '../../app/host/log-agent/config.ts';
 import type { Environment } from '../../regions/schema.ts';
@@ -44,7 +47,10 @@ export function unitsBesideRole(files: readonly SettingsFile[], units: readonly 
   ];
 }
 
-/** Grants read access to the agent's certificate, even if the current image has no agent yet. */
+/**
+ * The IAM statements that an instance needs to send logs: read access to the agent's TLS certificate. They are granted
+ * even if the current AMI has no agent yet.
+ */
 export function sendsLines(environment: Environment, regionName: string): readonly PolicyStatement[] {
   return hasRouters(environment) ? [readsSecrets(environment, { name: regionName }, [AGENT])] : [];
 }

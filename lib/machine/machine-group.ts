@@ -12,13 +12,13 @@ import { sendsLines } from './log-agent.ts';
 import type { MachineRole } from './machine-role.ts';
 import type { SettingsFile } from './user-data.ts';
 
-/** Twice the time from launch to the first response. */
+/** The health check grace period: twice the time from an instance's launch to its first response. */
 const GRACE_SECONDS = 180;
 const WARM_UP_SECONDS = 60;
 
 interface MachineGroupProps extends InstanceRoleProps {
   readonly environment: Environment;
-  /** Also used in each instance's Name tag. */
+  /** The service that the instances run. It is also part of their Name tag. */
   readonly role: MachineRole;
   readonly image: StartImage;
   readonly instanceType: string;
@@ -45,6 +45,7 @@ export function createMachineGroup(scope: Construct, id: string, props: MachineG
   const { environment, role, name, statements, sessions, targetGroupArns, updatePolicy } = props;
   const { profileArn } = new InstanceRole(scope, 'Role', {
     name,
+    // `sendsLines` adds the permissions for shipping logs.
     statements: [...statements, ...sendsLines(environment, Stack.of(scope).region)],
     sessions,
   });

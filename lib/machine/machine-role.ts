@@ -1,5 +1,10 @@
-/** The roles that an instance's user data can select. */
+/** The roles that an EC2 instance can have. The role determines which service the instance's user data starts. */
 
+/**
+ * A `webhead` serves the public API, a `keysigner` signs certificates and access tokens, and a `dbwriter` writes
+ * accounts. A `ring-node` runs Cassandra. `generator` and `mail-sink` are for load tests. A `box` runs all
+ * services.
+ */
 export type MachineRole =
   | 'webhead'
   | 'keysigner'

@@ -15,7 +15,7 @@ import { TOKENSERVER_SETTINGS } from '../../app/services/tokenserver/config.ts';
 import { WEBHEAD_SETTINGS } from '../../app/services/webhead/config.ts';
 import type { KnownSettings, RecordedRelease } from '../../regions/schema.ts';
 
-/** Keyed by the name of the settings file. */
+/** The settings schema of each program, keyed by the name of its settings file. */
 const SCHEMAS: Readonly<Record<string, z.ZodObject>> = {
   attach: ATTACH_SETTINGS,
   box: BOX_SETTINGS,
@@ -43,7 +43,7 @@ const MIGRATIONS = readdirSync(join(process.cwd(), 'app/storage/cassandra/migrat
   .flatMap((file) => /^(\d{4}-[a-z0-9-]+)\.ts$/.exec(file)?.[1] ?? [])
   .sort();
 
-/** This checkout's release in the format that a bake records, without the commit. */
+/** Describes this checkout in the format of the files in `regions/releases`, without the `commit` field. */
 export const RELEASE_OF_SOURCES: RecordedRelease = { units: UNITS, migrations: MIGRATIONS, settings: SETTINGS };
 
 /** Classifies each setting as required, optional or defaulted by parsing `undefined`. */

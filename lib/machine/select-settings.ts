@@ -1,4 +1,7 @@
-/** Selects the settings that user data must contain for the release in an instance's image. */
+/**
+ * Selects the settings to write into an instance's user data. The instance's AMI may contain an older release than this
+ * checkout, with different settings and defaults.
+ */
 
 import type { KnownSettings, RecordedRelease } from '../../regions/schema.ts';
 import { type MachineRole, unitOf } from './machine-role.ts';
@@ -7,13 +10,13 @@ import type { Settings, SettingsFile, UserDataOptions } from './user-data.ts';
 
 interface Selection<Value> {
   readonly selected: Value;
-  /** The reasons why the image is too old, one per setting. */
+  /** Error messages, one for each incompatibility between the requested settings and the release. */
   readonly refusals: readonly string[];
 }
 
 /**
- * Roles whose instances existed before any release had a service for them. They serve no requests, so they may stay
- * idle.
+ * Roles for which a missing systemd unit is not an error. Early releases had no service for these roles. Their
+ * instances serve no client requests, so they may stay idle.
  */
 const IDLE_IN_OLDER_RELEASES: readonly MachineRole[] = ['log-router', 'generator'];
 
@@ -55,6 +58,7 @@ function selectSettings(
   if (known === undefined) return { selected: {}, refusals: [`no program in the release reads ${name}.env`] };
   const [defaults, knownDefaults] = [defaultsOf(current), defaultsOf(known)];
   const isRequired = (setting: string) => known[setting] === 'required';
+  // Add the obsolete settings that the release requires, and drop the `onlyWhereKnown` settings that it lacks.
   const desired = new Map([
     ...Object.entries(forOlderReleases).filter(([setting]) => isRequired(setting)),
     ...Object.entries({ ...defaults, ...settings }).filter(

@@ -20,7 +20,7 @@ import { allowed, type Condition, type PolicyStatement } from './policy.ts';
 import { checkedSettings, type Settings, type SettingsFile } from './user-data.ts';
 
 const GRACE_SECONDS = 300;
-/** The previous instance may still be shutting down. */
+/** How long a new instance waits to attach the volume, which the previous instance may hold while it shuts down. */
 const ATTACH_WAIT_MS_MAX = 600_000;
 
 export interface StatefulMachineProps {
@@ -146,7 +146,7 @@ export class StatefulMachine extends Construct {
       // The instance needs a temporary public address to call EC2 until it has associated its Elastic IP.
       publicAddress: props.elasticAddress === true,
     });
-    // If the bake fails, the launch template stays unchanged, so a replacement instance still uses the old image.
+    // Wait for dependencies such as the AMI build. If the build fails, the launch template then keeps the old AMI.
     template.node.addDependency(...(props.after ?? []));
     const group = new CfnAutoScalingGroup(this, 'Machine', {
       vpcZoneIdentifier: [props.subnetId],
@@ -157,7 +157,7 @@ export class StatefulMachine extends Construct {
       healthCheckType: 'EC2',
       healthCheckGracePeriod: GRACE_SECONDS,
       metricsCollection: [{ granularity: '1Minute', metrics: ['GroupInServiceInstances', 'GroupDesiredCapacity'] }],
-      // A group that deploys must not replace is also protected from deletion. An update can turn this off.
+      // Protect operator-managed groups from deletion. A stack update can turn the protection off.
       ...(environment.keepsData && replacedBy === 'operators' ? { deletionProtection: 'prevent-all-deletion' } : {}),
       ...(targetGroupArns === undefined ? {} : { targetGroupArns: [...targetGroupArns] }),
       tags: [

@@ -10,9 +10,16 @@ export interface SettingsFile {
   /** For example `webhead`: the file is `webhead.env`. */
   readonly name: string;
   readonly settings: Settings;
-  /** Obsolete settings that older releases still require. @default - none */
+  /**
+   * Obsolete settings that are written only if the AMI contains an older release that requires them.
+   * @default - none
+   */
   readonly forOlderReleases?: Settings;
-  /** Settings to omit for a release that does not support them. @default - none: such a release fails synthesis */
+  /**
+   * The names of settings to omit if the release in the AMI does not support them. Any other unsupported setting with a
+   * non-default value fails synthesis.
+   * @default - none
+   */
   readonly onlyWhereKnown?: readonly string[];
 }
 

@@ -18,7 +18,7 @@ export interface Metric {
 export interface AlarmProps {
   /** The title of the runbook entry. The alarm's name and link are derived from it. */
   readonly article: string;
-  /** The zone, node or role, if several alarms share a title. */
+  /** A name suffix that distinguishes alarms with the same title, such as a zone, a node or a service. */
   readonly which?: string;
   readonly metric: Metric | MetricMath;
   readonly when: 'above' | 'below';
@@ -27,7 +27,10 @@ export interface AlarmProps {
   readonly periods: number;
   /** @default 60 */
   readonly periodSeconds?: number;
-  /** Evaluates whole periods of the UTC clock, such as calendar days. @default false: the window slides */
+  /**
+   * Whether periods are aligned to the UTC clock, as calendar days are.
+   * @default false, which uses a sliding window
+   */
   readonly wallClock?: boolean;
   /** CloudWatch's `TreatMissingData`. @default notBreaching */
   readonly missing?: 'breaching' | 'notBreaching' | 'ignore';
@@ -37,6 +40,7 @@ export interface AlarmProps {
 interface MetricMath {
   readonly expression: string;
   readonly label: string;
+  /** The input metrics, keyed by their IDs in the expression. */
   readonly of: Readonly<Record<string, Metric>>;
 }
 

@@ -13,6 +13,7 @@ const RUNBOOK_TITLE = 'The budget is nearly spent';
 export interface BudgetProps {
   readonly environmentName: string;
   readonly dollarsAMonth: number;
+  /** The email address that receives the notifications. */
   readonly mailbox: string;
 }
 

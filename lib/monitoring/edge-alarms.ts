@@ -1,4 +1,7 @@
-/** Alarms for SES, the bounce and account event queues, WAF and NAT gateways. */
+/**
+ * Alarms for SES, the bounce and account event queues, WAF and NAT gateways. Each alarm's `article` is its title, which
+ * is also the title of its runbook entry.
+ */
 
 import type { Alarms, Metric } from './alarms.ts';
 
@@ -9,10 +12,10 @@ const BOUNCE_RATE_MAX = 0.05;
 const COMPLAINT_RATE_MAX = 0.001;
 const FIVE_MINUTES_SECONDS = 300;
 const BLOCKED_MAX = 5000;
-/** Redeliveries per five minutes. A single failing event causes twice this number. */
+/** The threshold for redeliveries per five minutes. One event that keeps failing is redelivered twice this often. */
 const REDELIVERIES_MAX = 10;
 
-/** Alarms for bounces and complaints, and for bounce notices that no dbwriter processes. */
+/** Alarms for high bounce and complaint rates, and for unprocessed bounce notifications. */
 export function addMailAlarms(
   alarms: Alarms,
   { bounceQueueName, deadLetterQueueName }: { bounceQueueName: string; deadLetterQueueName: string },
@@ -71,6 +74,7 @@ export function addEventAlarms(
   });
 }
 
+/** In each field, `waiting` is for the main queue's backlog and `dead` is for the dead-letter queue. */
 interface QueueAlarms {
   readonly ids: { readonly waiting: string; readonly dead: string };
   readonly articles: { readonly waiting: string; readonly dead: string };

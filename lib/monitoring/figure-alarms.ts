@@ -1,6 +1,6 @@
 /**
- * Alarms on custom metrics ("figures"), which log routers extract from log lines and publish to CloudWatch in their
- * region.
+ * Alarms on custom metrics ("figures"). Log routers, the instances that collect all logs, extract these metrics from
+ * log lines and publish them to CloudWatch. In each alarm, `article` is the title and `which` is a name suffix.
  */
 
 import { CERTIFICATE_DAYS_MIN, REPAIR_DAYS_MAX, VOLUME_PERCENT_MAX } from '../../app/cassandra/node/config.ts';
@@ -14,10 +14,10 @@ import type { Alarms, Metric } from './alarms.ts';
 
 const FIVE_MINUTES_SECONDS = 300;
 const HOUR_SECONDS = 3600;
-/** Restarts per five minutes across all instances. One process that crashes at startup causes about 30. */
+/** The threshold for restarts per five minutes across all instances. One crash-looping process causes about 30. */
 const RESTARTS_MAX = 10;
 const SEARCH_WAIT_SECONDS_MAX = 600;
-/** The archive is written once an hour. */
+/** The threshold for the delay of log delivery to S3. It is long because the archive is written once an hour. */
 const ARCHIVE_WAIT_SECONDS_MAX = 3 * HOUR_SECONDS;
 
 interface LogMetricAlarmsOptions {
@@ -36,7 +36,8 @@ export function addFigureAlarms(alarms: Alarms, options: LogMetricAlarmsOptions)
   const witness = isPrimary(environment, region) ? witnessRegion(environment) : undefined;
   const sendsLogs = (ringNode: Region['ringNodes'][number]) =>
     hasLogAgent(ringImage(images, { environment, ringNode }).release.units);
-  // The witness sends its logs to the primary region, so its metrics are published there.
+  // The witness (the tie-breaking Cassandra node in a third region) sends its logs to the primary region, so its
+  // metrics are published there.
   const witnessNodes = witness?.ringNodes.filter(sendsLogs) ?? [];
   for (const { name } of [...region.ringNodes.filter(sendsLogs), ...witnessNodes])
     addNodeAlarms(alarms, namespace, name);
@@ -124,8 +125,8 @@ function addQueueAlarms(alarms: Alarms, { namespace, router, hasArchive }: Queue
     metric: waiting('search'),
     threshold: SEARCH_WAIT_SECONDS_MAX,
     ...sustained,
-    // Routers publish this every minute. If it is missing, the other alarms in this file have no data either. A deploy
-    // replaces a router before this fires.
+    // Routers publish this metric every minute. If it is missing, the other alarms in this file have no data either.
+    // Replacing a router during a deploy is too quick to fire the alarm.
     missing: 'breaching',
   });
   if (hasArchive) {

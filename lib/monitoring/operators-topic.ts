@@ -6,6 +6,7 @@ import { allowedTo, policy } from '../machine/policy.ts';
 
 export interface OperatorsTopicProps {
   readonly account: string;
+  /** The operators' email address. */
   readonly mailbox: string;
 }
 

@@ -1,4 +1,7 @@
-/** Alarms on each region's availability from the internet. */
+/**
+ * Alarms on each region's availability from the internet. In each alarm, `article` is the title and `which` is a name
+ * suffix.
+ */
 
 import type { Construct } from 'constructs';
 import { servingRegions } from '../../regions/derived.ts';

@@ -1,4 +1,7 @@
-/** Alarms on the services of a region. */
+/**
+ * Alarms for a region's stateless services, each of which is a cluster of instances behind a load balancer. In each
+ * alarm, `article` is the title, which also names the runbook entry, and `which` is a name suffix.
+ */
 
 import type { ClusterSize, Zone } from '../../regions/schema.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -8,7 +11,7 @@ import type { Alarms, Metric } from './alarms.ts';
 const ERROR_PERCENT_MAX = 1;
 /** The p99 latency threshold for each role. */
 const SLOW_SECONDS: Readonly<Record<string, number>> = { webhead: 1, keysigner: 0.25, dbwriter: 0.75, tokenserver: 1 };
-/** Logical IDs are derived from these names, so they must not change. */
+/** The services' display names. They must not change, because logical IDs are derived from them. */
 const NAMES: Readonly<Record<string, string>> = {
   webhead: 'Webhead',
   keysigner: 'Keysigner',
@@ -101,7 +104,10 @@ function addResponseAlarms(alarms: Alarms, cluster: Cluster): void {
   });
 }
 
-/** Adds an alarm per zone for having no healthy instance, unless the cluster can have fewer instances than zones. */
+/**
+ * Adds an alarm for each zone that fires if the zone has no healthy instance. Does nothing if the cluster's minimum
+ * size is smaller than the number of zones.
+ */
 function addZoneAlarms(alarms: Alarms, cluster: Cluster, { zones, size }: ClusterAlarmsOptions): void {
   if (size.machinesMin < zones.length) return;
   const name = nameOf(cluster);

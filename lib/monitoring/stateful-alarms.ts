@@ -1,4 +1,7 @@
-/** Alarms for Cassandra nodes, their backups, log routers and OpenSearch. */
+/**
+ * Alarms for Cassandra ("ring") nodes, their backups, log routers and OpenSearch. In each alarm, `article` is the
+ * title, which also names the runbook entry, and `which` is a name suffix.
+ */
 
 import type { Ring } from '../cassandra/ring.ts';
 import type { TcpBalancer } from '../cluster/tcp-balancer.ts';
@@ -83,8 +86,8 @@ function addStatefulMachineAlarms(
 }
 
 /**
- * An alarm for EBS volumes that cannot complete I/O. It watches the Auto Scaling group and not a volume id, because a restore or a replacement gives the
- * node a volume that no template knows.
+ * Adds an alarm for stalled EBS I/O. It monitors the Auto Scaling group instead of a volume ID, because a restore or a
+ * replacement creates a new volume outside CloudFormation.
  */
 function addVolumeAlarm(
   alarms: Alarms,
@@ -169,11 +172,13 @@ export function addBackupAlarms(
     article: 'Daily backup is missing',
     metric: metric('NumberOfBackupJobsCompleted'),
     when: 'below',
-    // One backup for each volume: a volume that is no longer selected fails no job.
+    // Expect one backup per volume. This detects a volume that dropped out of the backup plan, which causes no failed
+    // job.
     threshold: volumes,
     periods: 1,
     periodSeconds: DAY_SECONDS,
-    // Jobs finish at a different time each day, so a sliding window often has too few. All jobs of a run finish on the same UTC day.
+    // Use UTC calendar days, because all jobs of a run finish on the same day. Their finish times vary, so a sliding
+    // 24-hour window would often contain too few jobs.
     wallClock: true,
     missing: 'breaching',
   });

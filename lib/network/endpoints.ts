@@ -1,4 +1,6 @@
-/** The table of VPC endpoints and the roles that need each one. */
+/**
+ * The table of VPC endpoints and the instance roles (services) that need each endpoint. A `ring-node` runs Cassandra.
+ */
 
 import { idpKeysInKms } from '../../regions/derived.ts';
 import type { Environment } from '../../regions/schema.ts';

@@ -1,4 +1,6 @@
-/** Cross-region VPC peering and its routes. */
+/**
+ * Cross-region VPC peering and its routes. A subnet's kind is the service that it hosts, such as `ring` for Cassandra.
+ */
 
 import { ReferenceStrength, Stack } from 'aws-cdk-lib';
 import { CfnRoute, CfnVPCPeeringConnection } from 'aws-cdk-lib/aws-ec2';
@@ -14,13 +16,13 @@ import { kindCidr } from './subnets.ts';
  * directions.
  */
 const PAIRS: readonly (readonly [SubnetKind, SubnetKind])[] = [
-  /** Replication. */
+  /** Cassandra replication. */
   ['ring', 'ring'],
   /** Log routers write to OpenSearch in the primary region. */
   ['logRouter', 'search'],
-  /** The witness region has no log routers. */
+  /** The tie-breaking Cassandra node in the third region has no local log routers. */
   ['ring', 'logRouter'],
-  /** During load tests, dbwriters send email to the mail sink in the generator subnets. */
+  /** During load tests, dbwriters send email to the mail sink (a test inbox) in the load generators' subnets. */
   ['dbwriter', 'generator'],
 ];
 
@@ -83,6 +85,10 @@ function routedPairs(here: Side, there: Side): (readonly [SubnetKind, SubnetKind
   });
 }
 
+/**
+ * Whether the client region lacks the service and therefore uses it in the server region, which must be the
+ * primary.
+ */
 function isServedBy(client: Side, server: Side, clientKind: SubnetKind, serverKind: SubnetKind): boolean {
   const { network } = client;
   if (!server.primary || !server.network.hasSubnets(serverKind)) return false;

@@ -7,7 +7,10 @@ import type { Region } from '../../regions/schema.ts';
 import { acknowledge } from '../acknowledge.ts';
 import type { RegionNetwork } from './region-network.ts';
 
-/** The subnet kinds that have load balancers with fixed addresses. */
+/**
+ * The subnets whose load balancers have fixed IP addresses: those for Cassandra (`ring`), log routers and load
+ * generators.
+ */
 const WITH_BALANCERS: readonly SubnetKind[] = ['ring', 'logRouter', 'generator'];
 
 export interface PoolReservationsProps {

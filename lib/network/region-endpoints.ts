@@ -35,6 +35,7 @@ export class RegionEndpoints extends Construct {
     const subnetIds = network.subnetIds('endpoint').slice(0, zones === 'one' ? 1 : undefined);
     const witness = isWitness(environment, region);
     for (const { service, kind, roles } of endpointsOf(environment)) {
+      // The witness region runs only one tie-breaking Cassandra node (`ring-node`), so it needs fewer endpoints.
       if (witness && !roles.includes('ring-node')) continue;
       // Only environments that keep data have a log archive.
       if (kind === 'Gateway' && !environment.keepsData) continue;

@@ -1,4 +1,7 @@
-/** A region's VPC, subnets, internet routes and private hosted zone. */
+/**
+ * A region's VPC, subnets, internet routes and private hosted zone. A subnet's kind is its purpose, such as `public` or
+ * the service that it hosts. A zone's slot is a fixed number that determines the CIDR ranges of its subnets.
+ */
 
 import {
   CfnEIP,
@@ -113,7 +116,7 @@ export class RegionNetwork extends Construct {
     return this.routeTables.get(kind) ?? [];
   }
 
-  /** Images are baked in one zone; all other kinds have subnets in every zone. */
+  /** Image Builder has a subnet only in the first zone. All other kinds have a subnet in every zone. */
   private zonesOf(kind: SubnetKind): readonly Zone[] {
     return kind === 'imageBuilder' ? this.region.zones.slice(0, 1) : this.region.zones;
   }

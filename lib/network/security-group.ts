@@ -47,7 +47,7 @@ export class SecurityGroup extends Construct {
 interface Flow {
   readonly from: Peer;
   readonly to: Peer;
-  /** TCP */
+  /** The TCP port. */
   readonly port: number;
   /** The rule's description. */
   readonly why: string;

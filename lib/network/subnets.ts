@@ -1,4 +1,7 @@
-/** Determines a region's subnet kinds and their internet access. */
+/**
+ * Determines which kinds of subnet a region has, and their internet access. Most kinds are named after the service that
+ * they host: `ring` is Cassandra, `search` is OpenSearch, and `box` is the single-instance deployment.
+ */
 
 import { hasGenerators, isPrimary, isWitness } from '../../regions/derived.ts';
 import { type SubnetKind, subnetsCidr } from '../../regions/network-plan.ts';
@@ -42,7 +45,10 @@ export function subnetKinds(environment: Environment, region: Region): ReadonlyM
   return new Map(kinds.map((kind) => [kind, INTERNET_ACCESS[kind]]));
 }
 
-/** The witness region has only a Cassandra node and its endpoints. */
+/**
+ * The subnet kinds in a clustered environment. The witness region has only a tie-breaking Cassandra node and VPC
+ * endpoints.
+ */
 function kindsOfTwoRegions(environment: Environment, region: Region): readonly SubnetKind[] {
   if (isWitness(environment, region)) return ['ring', 'endpoint'];
   if (!isPrimary(environment, region)) return SERVING;

@@ -1,13 +1,19 @@
 /**
  * The list of an environment's secrets. Templates create them empty, and `picl-idp keys init` sets their initial
  * values.
+ *
+ * In the deployed names and descriptions, "ring" is the Cassandra cluster, "authority" is a CA and "seal" means
+ * encrypt. Webheads serve the public API, keysigners sign certificates and tokens, and dbwriters write accounts.
  */
 
 import { hasGenerators, idpKeysInKms, servingRegions } from '../../regions/derived.ts';
 import type { Environment, RingNode } from '../../regions/schema.ts';
 import type { SecretName } from '../names.ts';
 
-/** The type of a secret's value, which determines how `keys init` generates it. */
+/**
+ * The type of a secret's value, which determines how `keys init` generates it. A `pair` is a secret that a caller
+ * shares with a service in order to sign its requests.
+ */
 export type SecretKind =
   | 'key-set'
   | 'sealing-keyring'
@@ -25,6 +31,7 @@ interface Declaration {
   readonly id: string;
   readonly name: SecretName;
   readonly kind: SecretKind;
+  /** The secret's description in Secrets Manager. */
   readonly holds: string;
   /** The Cassandra node whose certificates the secret holds. */
   readonly ringNode?: RingNode;
@@ -149,7 +156,7 @@ export function secretDeclarations(environment: Environment): readonly SecretDec
   if ('oneMachine' in environment.shape) return [];
   const [, ...replicas] = environment.regions.map(({ name }) => name);
   const [, ...servingReplicas] = servingRegions(environment).map(({ name }) => name);
-  // The witness region gets only the Cassandra node and log agent secrets.
+  // The witness region, which has only a tie-breaking Cassandra node, gets only the node and log agent secrets.
   return [
     ...[...serviceSecrets(environment), ...LOG_ROUTER_SECRETS, ...CASSANDRA_CA_SECRETS, ...cassandraRoleSecrets()].map(
       (one) => ({

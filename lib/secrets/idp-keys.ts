@@ -1,4 +1,7 @@
-/** KMS keys for signing certificates, for environments that set `idpKeysInKms`. */
+/**
+ * The identity provider's (IdP) KMS keys, with which the keysigner service signs certificates. They exist only in
+ * environments that set `idpKeysInKms`.
+ */
 
 import { ReferenceStrength, Stack } from 'aws-cdk-lib';
 import { CfnAlias, CfnKey, CfnReplicaKey } from 'aws-cdk-lib/aws-kms';

@@ -1,6 +1,6 @@
 /**
- * The cluster plan for dbwriters, the only service that writes to the database, decrypts stored secrets and sends
- * email.
+ * The settings, IAM permissions and scaling of the dbwriter cluster. Dbwriters are the only service that writes to the
+ * database, decrypts stored secrets and sends email.
  */
 
 import { readDbwriterConfig } from '../../app/services/dbwriter/config.ts';
@@ -56,7 +56,7 @@ export function dbwriterPlan(
   });
   const { machinesMin, machinesMax } = twoRegionsOf(environment).clusters.dbwriter;
   const pairs = ['webhead-dbwriter', 'tokenserver-dbwriter', 'operator-dbwriter'] as const;
-  // Seeding runs on a dbwriter and derives its accounts from the generators' key.
+  // A load test inserts its accounts from a dbwriter instance, and derives their credentials from this secret.
   const seeding = hasGenerators(environment) ? (['loadtest-key/private'] as const) : [];
   const secrets = ['sealing-keyring', ...pairs, 'ring-role/dbwriter', ...seeding] as const;
   return {
@@ -64,6 +64,7 @@ export function dbwriterPlan(
     subnets: 'dbwriter',
     settings: withExemptGenerators(settings, 'DBWRITER_RATE_LIMIT_EXEMPT', generatorAddresses),
     forOlderReleases: textSettings({ DBWRITER_RESEND_BLACKOUT_MS: 10 * MINUTE_MS }),
+    // Omit this setting if the AMI contains an older release that does not support it.
     onlyWhereKnown: ['DBWRITER_JOURNAL'],
     statements: [
       readsSecrets(environment, region, secrets),
@@ -74,7 +75,7 @@ export function dbwriterPlan(
     sessions: true,
     exposure: 'internal',
     domainNames: [name],
-    // A fixed-size group would keep the maximum-size alarm firing.
+    // Disable scaling for a fixed-size group. Otherwise, its "at maximum size" alarm would always fire.
     scalesWithLoad: machinesMax > machinesMin,
   };
 }

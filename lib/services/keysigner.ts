@@ -1,6 +1,6 @@
 /**
- * The cluster plan for keysigners, which sign certificates and access tokens. They can access only their secrets and,
- * if configured, KMS.
+ * The settings and IAM permissions of the keysigner cluster. Keysigners sign certificates and access tokens. They can
+ * access only their secrets and, if configured, KMS.
  */
 
 import { readKeysignerConfig } from '../../app/services/keysigner/config.ts';

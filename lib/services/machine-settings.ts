@@ -1,4 +1,4 @@
-/** Settings that several roles share. */
+/** Builds the settings (environment variables) that several services share. `role` is a service's variable prefix. */
 
 import { hasGenerators } from '../../regions/derived.ts';
 import type { Environment, Region } from '../../regions/schema.ts';
@@ -21,7 +21,7 @@ export function clientSettings(setting: string, { oauthClients }: Environment): 
   return oauthClients === undefined ? {} : { [setting]: JSON.stringify(oauthClients) };
 }
 
-/** The ranges that are exempt from rate limits, as a setting; nothing if there are none. */
+/** The IP ranges that are exempt from rate limits, as a setting. Empty if there are none. */
 export function exemptSettings(setting: string, { rateLimitExempt }: Environment): Record<string, string> {
   return rateLimitExempt === undefined ? {} : { [setting]: rateLimitExempt.join(',') };
 }
@@ -36,7 +36,11 @@ export function withExemptGenerators(settings: Settings, setting: string, addres
   return { ...settings, [setting]: [...(configured === undefined ? [] : [configured]), ...addresses].join(',') };
 }
 
-/** The highest value that the setting allows. All simulated users share the generators' address, and this limit has no exemptions. */
+/**
+ * The per-IP limit on confirmations (cross-region reads before a request is rejected) in load tests. All simulated
+ * users share the load generators' IP address and this limit has no exemptions, so it is set to the highest allowed
+ * value.
+ */
 const LOAD_TEST_CONFIRMATIONS_PER_ADDRESS = 10_000;
 
 const LOGINS = {

@@ -1,4 +1,7 @@
-/** The mail sink, a single instance that receives the email of all regions during a load test. */
+/**
+ * The mail sink, a single instance that captures all email during a load test. The senders are the dbwriters (the
+ * service that writes accounts) of every region.
+ */
 
 import { Construct } from 'constructs';
 import { readMailSinkConfig } from '../../app/mail/sink/config.ts';
@@ -40,6 +43,7 @@ export interface MailSinkProps {
   /** The primary region. */
   readonly region: Region;
   readonly network: RegionNetwork;
+  /** The security group of the VPC interface endpoints. */
   readonly endpoints: SecurityGroup;
   readonly image: StartImage;
 }
@@ -52,6 +56,7 @@ export interface MailSinkProps {
  * Dbwriters use the load balancer's address in the first zone, so an outage of that zone also stops delivery.
  */
 export class MailSink extends Construct {
+  /** The instance's security group. */
   readonly machines: SecurityGroup;
   readonly balancerGroup: SecurityGroup;
 
@@ -107,7 +112,7 @@ export class MailSink extends Construct {
       machinesMin: 1,
       machinesMax: 1,
       targetGroupArns,
-      // Two sinks would each receive only half of the email.
+      // Terminate the old instance first, because two sinks would each receive only half of the email.
       updatePolicy: oldMachineFirst(),
     });
     acknowledge(group, { 'AwsSolutions-AS3': 'The load test report shows any missing email.' });

@@ -5,7 +5,7 @@ import { allowed, type PolicyStatement } from '../machine/policy.ts';
 import type { Settings } from '../machine/user-data.ts';
 import { bounceQueueName, queueArn } from '../names.ts';
 
-/** Returns no statements if the environment uses the mail sink. */
+/** Returns the IAM statements for sending email. Returns none if the environment sends to a test inbox (`sink`). */
 export function sendsMail(environment: Environment, region: Region): readonly PolicyStatement[] {
   const { name, account, publicZone, mail } = environment;
   if (mail.via === 'sink') return [];
@@ -28,8 +28,8 @@ export function reusesIdentity({ mail }: Environment, region: Region): boolean {
 }
 
 /**
- * A reused identity has a different default configuration set, so each email must name this environment's. Otherwise
- * its bounces would not reach the queue.
+ * Returns the setting that selects this environment's SES configuration set, if the region reuses an identity. Such an
+ * identity has a different default configuration set, so its bounces would otherwise not reach the queue.
  */
 export function configurationSetSettings(setting: string, environment: Environment, region: Region): Settings {
   return reusesIdentity(environment, region) ? { [setting]: environment.name } : {};

@@ -1,6 +1,6 @@
 /**
- * The cluster plan for token servers, which assign users to storage nodes and sign tokens. They read Cassandra directly
- * and write through dbwriters.
+ * The settings and IAM permissions of the token server cluster. Token servers assign users to Sync storage nodes and
+ * sign tokens. They read Cassandra (the "ring") directly, and write through the dbwriter service.
  */
 
 import { readTokenserverConfig } from '../../app/services/tokenserver/config.ts';
@@ -61,6 +61,7 @@ export function tokenserverPlan(environment: Environment, region: Region): Clust
       readsSecrets(environment, region, secrets),
       allowed(['sqs:ReceiveMessage', 'sqs:DeleteMessage'], [queueArn(environment, region, queue)]),
     ],
+    // Operators may open SSM sessions.
     sessions: true,
     exposure: 'public',
     domainNames: [environment.tokensName, regionalName(environment.tokensName, region)],

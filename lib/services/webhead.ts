@@ -1,6 +1,6 @@
 /**
- * The cluster plan for webheads, which serve the public accounts API. They read Cassandra directly and write through
- * dbwriters.
+ * The settings and IAM permissions of the webhead cluster. Webheads serve the public accounts API. They read Cassandra
+ * (the "ring") directly, and write through the dbwriter service.
  */
 
 import { readWebheadConfig } from '../../app/services/webhead/config.ts';
@@ -44,6 +44,7 @@ export function webheadPlan(
     WEBHEAD_DBWRITER_SECRET: secretReference(environment, 'webhead-dbwriter'),
     WEBHEAD_KEYSIGNER_URL: `https://${internalName(environment, 'keysigner')}`,
     WEBHEAD_KEYSIGNER_SECRET: secretReference(environment, 'webhead-keysigner'),
+    // One password hashing thread per vCPU.
     WEBHEAD_STRETCHER_THREADS: processors,
     // The load balancer appends one address to X-Forwarded-For.
     WEBHEAD_CLIENT_ADDRESS_DEPTH: 1,
@@ -54,6 +55,7 @@ export function webheadPlan(
     subnets: 'webhead',
     settings: withExemptGenerators(settings, 'WEBHEAD_RATE_LIMIT_EXEMPT', generatorAddresses),
     statements: [readsSecrets(environment, region, ['webhead-dbwriter', 'webhead-keysigner', 'ring-role/webhead'])],
+    // Operators may open SSM sessions.
     sessions: true,
     exposure: 'public',
     domainNames: [environment.accountsName, regionalName(environment.accountsName, region)],

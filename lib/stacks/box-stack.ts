@@ -1,4 +1,4 @@
-/** The only stack of a single-instance environment. */
+/** The only stack of a single-instance environment (a box). It also builds (bakes) the instance's AMI. */
 
 import type { Construct } from 'constructs';
 import type { OneMachine } from '../../regions/schema.ts';

@@ -1,4 +1,7 @@
-/** The stack with a region's Cassandra nodes, volumes, backups and journal. */
+/**
+ * The stack with a region's Cassandra ("ring") nodes, volumes and backups. It also has the journal, a log of account
+ * changes that a restore must not undo.
+ */
 
 import type { Construct } from 'constructs';
 import { isWitness, primaryRegion } from '../../regions/derived.ts';
@@ -18,7 +21,7 @@ import { RegionStack, type RegionStackProps } from './region-stack.ts';
 
 export interface DataStackProps extends RegionStackProps {
   readonly networkStack: NetworkStack;
-  /** Undefined for a witness, whose node sends its log lines to the primary region. */
+  /** Undefined in the witness region, whose single tie-breaking Cassandra node sends its logs to the primary region. */
   readonly logsStack: LogsStack | undefined;
   readonly images: ImageSources;
   /** The primary region's certificate signing keys, to replicate to this region. @default - none */
@@ -59,6 +62,7 @@ function addRemoteRouters(
     zoneId: network.privateZoneId,
     name: internalName(environment, 'logs'),
     to: { addresses: zones.map(({ slot }) => balancerAddress(subnetCidr(cidr, { kind: 'logRouter', slot }))) },
+    // A deploy may change these IP addresses, so use the short TTL.
     holdsFor: 'aWhile',
   });
 }

@@ -10,7 +10,7 @@ import type { ServicesStack } from './services-stack.ts';
 
 export interface EdgeStackProps extends RegionStackProps {
   readonly servicesStack: ServicesStack;
-  /** Public addresses of load generators. */
+  /** The load generators' public IP addresses, which are exempt from the WAF rate limit. */
   readonly generatorAddresses: readonly string[];
 }
 

@@ -1,4 +1,7 @@
-/** The stack with the load generators and the mail sink. */
+/**
+ * The stack with the load test's generator instances and its mail sink, which captures email for the generators to
+ * read.
+ */
 
 import type { Construct } from 'constructs';
 import { twoRegionsOf } from '../../regions/derived.ts';

@@ -1,4 +1,4 @@
-/** The stack that bakes a region's AMIs during the deploy. */
+/** The stack that builds (bakes) a region's AMIs during the deploy. */
 
 import type { Construct } from 'constructs';
 import { imageKinds } from '../../regions/derived.ts';

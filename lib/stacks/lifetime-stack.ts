@@ -34,13 +34,16 @@ export class LifetimeStack extends RegionStack {
     new CfnOutput(this, 'DeletedAt', { value: EXPORTED, exportName: this.exportName() });
   }
 
-  /** Makes `stack` import an output of this stack, so that the schedules cannot be deleted before it. */
+  /** Makes `stack` import an output of this stack, so that this stack cannot be deleted before `stack`. */
   outlive(stack: Stack): void {
     new CfnOutput(stack, 'DeletedAt', { value: Fn.importValue(this.exportName()) });
     stack.addStackDependency(this);
   }
 
-  /** Plans the deletion of this region's stacks. @param all every stack of the environment, in all regions. */
+  /**
+   * Schedules the deletion of this region's stacks.
+   * @param all every stack of the environment, in all regions.
+   */
   schedule(all: readonly RegionStack[]): void {
     const { account, region } = this;
     const passes = deletionPasses(

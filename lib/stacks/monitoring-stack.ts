@@ -30,7 +30,9 @@ export interface MonitoringStackProps extends RegionStackProps {
   readonly networkStack: NetworkStack;
   readonly dataStack: DataStack;
   readonly images: ImageSources;
-  /** The stacks that only a serving region has. Undefined for the witness. */
+  /**
+   * The stacks of a region that serves clients. Undefined in the region that has only the tie-breaking Cassandra node.
+   */
   readonly serving:
     | { readonly logsStack: LogsStack; readonly servicesStack: ServicesStack; readonly edgeStack: EdgeStack }
     | undefined;
@@ -74,6 +76,7 @@ export class MonitoringStack extends RegionStack {
       addClusterAlarms(alarms, servicesStack[role], { zones: region.zones, size: clusters[role] });
     }
     addLogRouterAlarms(alarms, logsStack.routers);
+    // Alarms on custom metrics that are extracted from logs.
     addFigureAlarms(alarms, { environment, region, images, routers: logsStack.routers });
     addEventAlarms(alarms, {
       queueName: eventQueueName(environment),

@@ -8,9 +8,9 @@ import { RegionStack, type RegionStackProps } from './region-stack.ts';
 
 export interface PeeringStackProps extends RegionStackProps {
   readonly here: Side;
-  /** Regions that request peering with this one: their stacks are deployed first. */
+  /** The stacks of the regions that request peering with this region. They are deployed first. */
   readonly asking: readonly PeeringStack[];
-  /** Regions with which this one requests peering. */
+  /** The regions to which this region sends peering requests. */
   readonly asked: readonly Side[];
 }
 

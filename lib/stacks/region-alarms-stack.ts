@@ -1,4 +1,7 @@
-/** The region-down alarms of an environment that has no other resources in us-east-1. */
+/**
+ * A stack in us-east-1 for the alarms that report a region as down. Route 53 publishes health check metrics only there,
+ * so an environment that does not otherwise use us-east-1 needs this extra stack.
+ */
 
 import type { Construct } from 'constructs';
 import type { Environment } from '../../regions/schema.ts';
@@ -7,16 +10,18 @@ import { OperatorsTopic } from '../monitoring/operators-topic.ts';
 import { addRegionAlarms, ROUTE_53_METRICS_REGION } from '../monitoring/region-alarms.ts';
 import { RegionStack } from './region-stack.ts';
 
-/** @returns no stack if the environment has us-east-1, because its monitoring stack there has the alarms. */
+/** Returns an empty list if the environment uses us-east-1, because that region's monitoring stack has the alarms. */
 export function createRegionAlarmsStacks(scope: Construct, environment: Environment): readonly RegionStack[] {
   const hasMetricsRegion = environment.regions.some(({ name }) => name === ROUTE_53_METRICS_REGION);
   return hasMetricsRegion ? [] : [new RegionAlarmsStack(scope, environment)];
 }
 
 /**
- * Resources: a health check and an alarm for each serving region, and an SNS topic for the operators. None holds user data.
- * The stack's name and construct ids are those of `MonitoringStack`, so adding us-east-1 to the environment updates it in place.
- * Failure behavior: while us-east-1 is down these alarms do not fire. Route 53 still fails over.
+ * Resources: a health check and an alarm for each serving region, and an SNS topic for the operators. None of them
+ * holds user data.
+ * The stack name and construct IDs match `MonitoringStack`, so adding us-east-1 to the environment later updates this
+ * stack in place.
+ * Failure behavior: while us-east-1 is down, these alarms do not fire. Route 53 still fails over.
  */
 class RegionAlarmsStack extends RegionStack {
   constructor(scope: Construct, environment: Environment) {

@@ -54,7 +54,9 @@ export abstract class RegionStack extends Stack {
     this.layer = layer;
   }
 
-  /** Whether this stack may import from the other one, and is therefore deleted first. */
+  /**
+   * Whether this stack is in a later layer than `other`. If so, it may import from `other` and must be deleted first.
+   */
   isAbove(other: RegionStack): boolean {
     return LAYERS.indexOf(this.layer) > LAYERS.indexOf(other.layer);
   }

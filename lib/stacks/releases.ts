@@ -1,6 +1,6 @@
 /**
- * The stacks with the release pipelines. They belong to no environment and need no recorded image, so they can always
- * bake a replacement.
+ * The stacks with the pipelines that build (bake) release AMIs, whose IDs are then recorded in `regions/`. These stacks
+ * belong to no environment and need no existing AMI, so they can be deployed even if the recorded AMIs are outdated.
  */
 
 import { Stack } from 'aws-cdk-lib';
@@ -30,17 +30,17 @@ export function createReleases(
     applyTags(new ReleaseStack(scope, { place, images }), bakeTags(environments, place));
 }
 
-/** The tags of the baking account's environments with recorded images. If they disagree on a key, the first one decides. */
+/** Merges the tags of the account's environments that use recorded AMIs. For a duplicate key, the first value wins. */
 function bakeTags(environments: readonly Environment[], { account }: BakeLocation): Readonly<Record<string, string>> {
   const owners = environments.filter((one) => one.images === 'recorded' && one.account === account);
   const tags = owners.flatMap((one) => Object.entries(one.tags ?? {}));
-  // IAM rejects keys that differ only in case.
+  // Compare keys case-insensitively, because IAM rejects keys that differ only in case.
   return Object.fromEntries(
     tags.filter((tag) => tag === tags.find(([key]) => key.toLowerCase() === tag[0].toLowerCase())),
   );
 }
 
-/** The pipelines of one region that bake images for environments whose images are recorded. */
+/** One region's Image Builder pipelines. */
 class ReleaseStack extends Stack {
   constructor(
     scope: Construct,

@@ -1,4 +1,8 @@
-/** The stack with a region's service clusters and the network rules between them. */
+/**
+ * The stack with a region's service clusters and the security group rules between them. Webheads serve the public API,
+ * and token servers issue Sync tokens. Both read Cassandra (the "ring") directly, and write by sending commands to
+ * dbwriters. Keysigners sign certificates and access tokens.
+ */
 
 import type { Construct } from 'constructs';
 import { primaryRegion, twoRegionsOf } from '../../regions/derived.ts';
@@ -77,6 +81,7 @@ export class ServicesStack extends RegionStack {
       port: CQL_PORT,
       why: 'webheads read, with a login that cannot write',
     });
+    // For push notifications.
     this.allowFrom(webhead, 'Internet', {
       to: INTERNET,
       port: HTTPS_PORT,
@@ -98,11 +103,13 @@ export class ServicesStack extends RegionStack {
       why: 'token servers read keys of issuers, and account events',
     });
     this.allowFrom(dbwriter, 'Ring', { to: dataStack.ring.nodes, port: CQL_PORT, why: 'dbwriters read and write' });
+    // Operators reach Cassandra by forwarding a port through a dbwriter instance.
     this.allowFrom(dbwriter, 'RingBalancer', {
       to: dataStack.ring.balancerGroup,
       port: CQL_PORT,
       why: 'sessions of operators through a dbwriter',
     });
+    // For publishing account events (SNS), sending email (SES) and reading bounces (SQS).
     this.allowFrom(dbwriter, 'Internet', {
       to: INTERNET,
       port: HTTPS_PORT,

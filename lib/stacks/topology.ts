@@ -10,8 +10,9 @@ import { createReleases } from './releases.ts';
 import { createTwoRegions, type TwoRegionsOptions } from './two-regions.ts';
 
 /**
- * @param release the output of `npm run release`, for environments that build their images.
- * @throws NotBaked that lists every setting which the recorded images do not support.
+ * @param release the output of `npm run release`, for environments that build their AMIs during the deploy.
+ * @throws NotBaked if the AMIs recorded in `regions/` are too old. The error lists every setting that they do not
+ * support.
  */
 export function createTopology(
   scope: Construct,

@@ -1,4 +1,7 @@
-/** Creates the stacks of a `twoRegions` environment and their dependencies. */
+/**
+ * Creates the stacks of a clustered (`twoRegions`) environment. Serving regions run the services. The optional witness
+ * region runs only one Cassandra node, which breaks quorum ties.
+ */
 
 import { ReferenceStrength, Stack } from 'aws-cdk-lib';
 import type { Construct } from 'constructs';
@@ -105,7 +108,7 @@ function createWitness(scope: Construct, options: RegionOptions): readonly Regio
   return [...imagesStacks, dataStack, monitoringStack];
 }
 
-/** Creates no stack for recorded images, which the release pipelines bake. */
+/** Creates the stack that builds AMIs, unless the environment uses prebuilt (`recorded`) AMIs. */
 function createImages(
   scope: Construct,
   { environment, region, networks, images }: RegionOptions,
@@ -160,7 +163,10 @@ function generatorAddressesSeenBy(
   return addresses.map((address) => Stack.consumeReference(address, ReferenceStrength.WEAK));
 }
 
-/** @param options.bases the lowest stack of each region, the primary region first. Schedules are regional, so each gets a lifetime stack. */
+/**
+ * Adds a `LifetimeStack` to each region, which deletes the region's stacks every night.
+ * @param options.bases one stack per region, primary region first: the stack on which the region's other stacks depend.
+ */
 function scheduleNightlyDeletion(
   scope: Construct,
   environment: Environment,

@@ -1,4 +1,7 @@
-/** Validation rules for an environment's name, account, domain names, email, tags and lifetime. */
+/**
+ * Validation rules for an environment's name, account, domain names, email, tags and lifetime. Each `check` returns its
+ * violations. A location is a configuration value together with its path (`at`) for error messages.
+ */
 
 import { servingRegions } from '../derived.ts';
 import { type EnvironmentLocation, type Rule, repeated } from './rule.ts';
@@ -7,8 +10,8 @@ import { type EnvironmentLocation, type Rule, repeated } from './rule.ts';
 const CERTIFICATE_NAME_LENGTH_MAX = 64;
 
 /**
- * AWS and this project reserve the prefixes. The stacks set Name, and Image Builder rejects all four keys on a build
- * instance.
+ * Matches reserved tag keys. AWS reserves the prefix `aws:` and this project reserves `picl-idp:`. Image Builder
+ * rejects the other four keys on a build instance, and the stacks also set `Name`.
  */
 const RESERVED_TAG_KEY = /^(aws:|picl-idp:|(Name|Tags|CreatedBy|Ec2ImageBuilderArn)$)/i;
 

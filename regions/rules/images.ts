@@ -1,4 +1,8 @@
-/** Validation rules for AMIs. */
+/**
+ * Validation rules for AMIs. With `images: 'built'`, a deploy builds (bakes) the AMIs. With `images: 'recorded'`, it
+ * uses the AMIs listed in `recorded-images.json`. Each `check` returns its violations, and `at` is a value's path for
+ * error messages.
+ */
 
 import { bakedRingImages, imageOfNode, isPlaceholderImage } from '../baked-images.ts';
 import { bakingAccount, IMAGE_KINDS } from '../derived.ts';

@@ -1,4 +1,7 @@
-/** Validation rules for the certificate signing keys in KMS. */
+/**
+ * Validation rules for the certificate signing keys in KMS. Each `check` returns its violations, and `at` is a value's
+ * path for error messages.
+ */
 
 import { type Candidates, type Rule, repeated, type TwoRegionsLocation, twoRegionsLocations } from './rule.ts';
 

@@ -1,4 +1,7 @@
-/** Validation rules for regions, CIDR ranges and zones. */
+/**
+ * Validation rules for regions, CIDR ranges and zones. Each `check` returns its violations. A location is a
+ * configuration value together with its path (`at`) for error messages.
+ */
 
 import { REGIONS } from '../aws-facts.ts';
 import {

@@ -1,4 +1,8 @@
-/** Validation rules for the Cassandra cluster: node zones and addresses, seeds, replication and the witness. */
+/**
+ * Validation rules for the Cassandra cluster (the "ring"). The witness is a tie-breaking node in a third region, which
+ * stores only claims (globally unique rows). Each `check` returns its violations. A location is a configuration value
+ * together with its path (`at`) for error messages.
+ */
 
 import { INSTANCE_TYPES } from '../aws-facts.ts';
 import { witnessRegion } from '../derived.ts';
@@ -24,12 +28,15 @@ import {
   twoRegionsLocations,
 } from './rule.ts';
 
-/** With a single seed, no new node could join while it is down. */
+/** The minimum number of seed nodes per region. With a single seed, no new node could join while the seed is down. */
 const SEEDS_MIN = 2;
 /** Three replicas keep a quorum when one fails. */
 const REPLICATION_FACTOR_MIN_KEEPING_DATA = 3;
 const WITNESS_NODES = 1;
-/** A Cassandra node accepts 1,024 clients. The rest is for rolling deploys, the drivers' control connections and operators. */
+/**
+ * The number of connections that services may open to one Cassandra node. A node accepts 1,024. The remainder is
+ * reserved for rolling deploys, the drivers' control connections and operators.
+ */
 const SERVICE_CONNECTIONS_MAX = 640;
 
 export const RING_RULES: readonly Rule[] = [

@@ -1,4 +1,7 @@
-/** The types of validation rules, and helpers that iterate over environments with their error paths. */
+/**
+ * Types and helpers for the rules that validate environment definitions. A location is a configuration value together
+ * with its path for error messages.
+ */
 
 import { servingRegions } from '../derived.ts';
 import type { Environment, RecordedImages, RecordedReleases, Region, RingNode, TwoRegions, Zone } from '../schema.ts';

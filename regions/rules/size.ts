@@ -1,4 +1,7 @@
-/** Validation rules for region counts, instance counts and types, and OpenSearch sizes. */
+/**
+ * Validation rules for region counts, instance ("machine") counts and types, and OpenSearch sizes. Each `check` returns
+ * its violations. A location is a configuration value together with its path (`at`) for error messages.
+ */
 
 import { INSTANCE_TYPES, type InstanceTypeFacts, SEARCH_VOLUMES_GIB_MAX } from '../aws-facts.ts';
 import { servingRegions } from '../derived.ts';

@@ -1,15 +1,17 @@
-/** Gives a run its progress output and its cleanups, which run however it ends. */
+/**
+ * Creates the context of a load test run: progress output, and cleanups that run on success, failure or interruption.
+ */
 
 import { explain } from '../../app/cli/explain.ts';
 import { escapeForTerminal } from '../../app/platform/terminal-text.ts';
 import type { RunContext } from './targets/target.ts';
 
-/** In a log file, progress is a line this often. */
+/** The minimum interval between progress lines when stderr is not a terminal. */
 const PROGRESS_LINE_MS = 15_000;
 
 /**
- * Runs `use`, then every cleanup. An interruption does not wait for `use`.
- * @returns what `use` returns, even if a cleanup failed: that is reported, and `isClean` is false.
+ * Calls `use`, then runs every registered cleanup. If `interrupted` is aborted, the cleanups start immediately.
+ * @returns the result of `use`. A failed cleanup does not throw: it is logged, and `isClean` is false.
  */
 export async function withRunContext<Result>(
   interrupted: AbortSignal,

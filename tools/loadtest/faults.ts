@@ -1,8 +1,12 @@
-/** Faults that are injected during a run. */
+/** Injects the faults of `npm run loadtest -- --during` at their scheduled times. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { LoadTestResult } from './result.ts';
 
+/**
+ * `lose-zone` and `lose-region` simulate outages, and `cut` partitions the regions. `heal` reverts these three
+ * network faults. `deploy` replaces the service instances.
+ */
 export const FAULTS = ['lose-zone', 'lose-region', 'cut', 'deploy', 'heal'] as const;
 export type FaultName = (typeof FAULTS)[number];
 
@@ -14,7 +18,7 @@ export interface PlannedFault {
 export type InjectedFault = LoadTestResult['faults'][number];
 
 interface FaultDeps {
-  /** Resolves when the fault is in place; for `deploy`, when the deploy has finished. */
+  /** Resolves when the fault is active. For `deploy`, it resolves when the deploy has finished. */
   readonly inject: (name: FaultName) => Promise<void>;
   readonly say: (line: string) => void;
   /** Aborted when the load has ended. */
@@ -22,9 +26,9 @@ interface FaultDeps {
 }
 
 /**
- * Injects faults at their times. A network fault lasts until `heal`.
+ * Injects each fault at its scheduled time. Resolves when all faults are injected or `signal` is aborted.
  * @param startsAt the start of the run, in ms since the epoch.
- * @returns what happened when, once `signal` is aborted or nothing is left to do
+ * @returns the start and end of each fault, in seconds since the start of the run.
  */
 export async function injectFaults(
   planned: readonly PlannedFault[],

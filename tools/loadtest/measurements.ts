@@ -1,4 +1,7 @@
-/** Merges what all generators report, and divides the run into periods with one load and one state of faults. */
+/**
+ * Merges the results of all load generators, which report in fixed time slices. Also groups the slices into periods
+ * during which neither the load nor the injected faults change.
+ */
 
 import { addEncoded, createHistogram, type Histogram, percentileMs } from '../../app/loadtest/histograms.ts';
 import { AUDIT_REQUEST, type SliceLine, type Step } from '../../app/loadtest/plan.ts';
@@ -6,13 +9,17 @@ import { getOrAdd } from '../../app/loadtest/recorder.ts';
 import type { InjectedFault } from './faults.ts';
 import type { LoadTestResult, Percentiles, StepSummary, Timeline } from './result.ts';
 
-/** Lateness only adds to latency, so a little cannot cause a pass. Beyond this limit, the step is invalid. */
+/**
+ * The p99 limit on lateness, the delay between a scenario's scheduled and actual start. A period above the limit is
+ * invalid. Less lateness is tolerated because it only increases the measured latency, so it cannot cause a false pass.
+ */
 const LATENESS_P99_MS_MAX = 50;
-/** Requests that were due this long before a fault may still be affected by it. */
+/** A fault may also affect requests that were scheduled up to this long before it. */
 const BEFORE_FAULT_SECONDS = 2;
 const RECOVERY_SECONDS = 60;
 const ERRORS_MAX = 100;
 
+/** `failed` counts unavailability (such as 5xx or a timeout), and `wrong` counts incorrect responses. */
 export interface RequestTotals {
   ok: number;
   failed: number;
@@ -20,11 +27,13 @@ export interface RequestTotals {
   readonly latency: Histogram;
 }
 
+/** Sums over several slices. `due` (scheduled), `completed` and `dropped` count scenarios. */
 export interface Totals {
   due: number;
   completed: number;
   dropped: number;
   readonly lateness: Histogram;
+  /** The hop latency between the public HTTP service and the signing service. */
   readonly hop: Histogram;
   readonly requests: Map<string, RequestTotals>;
 }
@@ -45,7 +54,7 @@ export function createMeasurements(sliceSeconds: number) {
   return {
     sliceSeconds,
     add: (line: SliceLine): void => void getOrAdd(lines, line.index, () => []).push(line),
-    /** @param slices @default all, including what was due after the last step */
+    /** Sums the given slices. The default is all slices, including those after the last step. */
     totals: (slices: Iterable<number> = lines.keys()): Totals => sum([...slices].flatMap((at) => lines.get(at) ?? [])),
     errors: (): LoadTestResult['errors'] => {
       const all = [...lines.values()].flat().flatMap(({ errors }) => errors);
@@ -80,7 +89,7 @@ function sum(lines: readonly SliceLine[]): Totals {
   return totals;
 }
 
-/** Adds the counts of some kinds of request. @param names @default all that belong to the load */
+/** Sums the counts of the named requests. The default is all requests except the account audit that follows the run. */
 export function countRequests({ requests }: Totals, names?: readonly string[]) {
   const chosen = [...requests].filter(([name]) => names?.includes(name) ?? name !== AUDIT_REQUEST);
   const add = (count: 'ok' | 'failed' | 'wrong') => chosen.reduce((total, [, one]) => total + one[count], 0);
@@ -117,13 +126,13 @@ export function periodsOf(
   }
   return periods.map((period) => ({
     ...period,
-    // A fault is judged even in the warm-up.
+    // Warm-up periods are not evaluated unless they contain a fault, so only then can they be invalid.
     invalidReason:
       period.step.kind === 'warm-up' && period.isFaultFree ? null : generatorLimit(measurements.totals(period.slices)),
   }));
 }
 
-/** Undefined for a slice that the fault cannot have affected. */
+/** Labels a slice as "during" or "after" a fault. Returns undefined if the fault cannot have affected the slice. */
 export function faultState({ name, startsAt, endsAt }: InjectedFault, slice: number, sliceSeconds: number) {
   const from = slice * sliceSeconds;
   if (from + sliceSeconds <= startsAt - BEFORE_FAULT_SECONDS) return undefined;

@@ -1,4 +1,4 @@
-/** Parses the values of the load test's options. */
+/** Parses the command-line option values of `npm run loadtest`. */
 
 import { InvalidArgumentError } from 'commander';
 import { FAULTS, type PlannedFault } from './faults.ts';
@@ -9,7 +9,7 @@ const RUN_SECONDS_MAX = 72 * 3600;
 const SCALE_MIN = 0.0001;
 const SCALE_MAX = 10;
 
-/** @returns seconds; NaN for anything but forms like 90s, 5m, 1.5h and 2m30s */
+/** Converts a duration such as 90s, 5m, 1.5h or 2m30s to seconds. Returns NaN for any other format. */
 function secondsOf(text: string): number {
   const compact = text.toLowerCase().replaceAll(/\s/g, '').replace('min', 'm');
   if (!/^(\d+(\.\d+)?[hms])+$/.test(compact)) return Number.NaN;
@@ -29,6 +29,7 @@ export function parseScale(text: string): number {
   throw new InvalidArgumentError(`allowed: a number from ${SCALE_MIN} to ${SCALE_MAX}, where 1 is the full load.`);
 }
 
+/** Parses a list such as `2m:lose-zone,6m:heal`, and merges it with the faults from earlier uses of the option. */
 export function parseFaults(text: string, earlier: readonly PlannedFault[] = []): readonly PlannedFault[] {
   const faults = text.split(',').map((entry) => {
     const [time = '', given = '', ...rest] = entry.split(':');
@@ -42,7 +43,7 @@ export function parseFaults(text: string, earlier: readonly PlannedFault[] = [])
   return [...earlier, ...faults].sort((left, right) => left.atSeconds - right.atSeconds);
 }
 
-/** For example 45 s, 5 min or 24 h. */
+/** Formats a duration, for example as "45 s", "5 min" or "24 h". */
 export function formatDuration(seconds: number): string {
   if (seconds < 120) return `${Math.round(seconds)} s`;
   return seconds < 7200 ? `${Number((seconds / 60).toFixed(1))} min` : `${Number((seconds / 3600).toFixed(1))} h`;

@@ -1,10 +1,14 @@
-/** The steps of a run: the traffic model's mix or a file's, shaped by a profile and multiplied by the scale. */
+/**
+ * Plans the steps of a load test. The mix gives the rate of each scenario, and comes from the built-in traffic model or
+ * from a `--mix` file. The profile varies the load over time, and the scale multiplies all rates.
+ */
 
 import { readFile } from 'node:fs/promises';
 import { type Rates, SCENARIOS, type Step } from '../../app/loadtest/plan.ts';
 import { decodeText, parseTypedJson } from '../../app/platform/typed-json.ts';
 import { criteriaOf, type Traffic } from '../../regions/criteria.ts';
 
+/** Selects one of the sets of required rates in regions/criteria.ts. */
 type Level = 'sustained' | 'burst' | 'soak';
 
 interface ProfileStep {
@@ -17,7 +21,7 @@ interface ProfileStep {
   readonly level?: Level;
 }
 
-/** Auto Scaling needs minutes to follow the load. */
+/** The warm-up steps. They are long because Auto Scaling needs minutes to follow the load. */
 const warmUp = (level: Level): readonly ProfileStep[] => [
   { name: 'warm-up 50 %', kind: 'warm-up', minutes: 3, share: 0.5, level },
   { name: 'warm-up', kind: 'warm-up', minutes: 7, level },
@@ -42,7 +46,7 @@ export const PROFILES = {
 } as const satisfies Record<string, readonly ProfileStep[]>;
 export type ProfileName = keyof typeof PROFILES;
 
-/** A day has 1,440 slices at most. */
+/** The length of a reporting interval (slice), by run duration. Longer runs use longer slices: a day has 1,440. */
 const SLICES = [
   { upToSeconds: 60, seconds: 1 },
   { upToSeconds: 900, seconds: 5 },
@@ -80,7 +84,7 @@ export function planSteps({ profile, scale, seconds, mix }: Load): { sliceSecond
   return { sliceSeconds, steps };
 }
 
-/** Scenarios per second at scale 1. */
+/** Returns the default mix, in scenarios per second at scale 1. */
 function trafficModel(level: Level): Required<Rates> {
   const rateOf = (traffic: Traffic, at = level) => {
     const criterion = criteriaOf('rate').find((one) => one.traffic === traffic);
@@ -93,12 +97,12 @@ function trafficModel(level: Level): Required<Rates> {
     certificate: rateOf('certificate'),
     login: rateOf('login'),
     'sign-up': rateOf('sign-up'),
-    // The shares in Mozilla's production.
+    // These ratios to logins come from Mozilla's production traffic.
     'password-change': 0.01 * logins,
     'password-reset': 0.03 * logins,
-    // Each sign-up gets its first Sync token.
+    // Subtract sign-ups, because each sign-up also requests a Sync token.
     'sync-returning': tokens - rateOf('sign-up'),
-    // The traffic model has no rates for the rest.
+    // regions/criteria.ts has no rates for the remaining scenarios, so these ratios are assumptions.
     'oauth-token': 0.1 * tokens,
     'sync-new': 0.02 * tokens,
     storage: 0.1 * tokens,

@@ -1,7 +1,12 @@
-/** The result of a load test: what `--json` writes and the report shows. Times on the run's axis are seconds since its start. */
+/**
+ * The result of a load test, which `--json` writes and the HTML report shows. The fields `at`, `startsAt` and `endsAt`
+ * are in seconds since the start of the run. "Full load" means the request rates that regions/criteria.ts requires.
+ */
 
+/** `invalid`: the load generator was the bottleneck. `not-measurable`: this run could not test the criterion. */
 export type Verdict = 'pass' | 'fail' | 'invalid' | 'not-measurable';
 
+/** The outcome for one pass/fail criterion. `target` describes the threshold that the measurement must meet. */
 export interface JudgedCriterion {
   readonly id: number;
   readonly name: string;
@@ -9,11 +14,11 @@ export interface JudgedCriterion {
   readonly measured: string | null;
   readonly target: string;
   readonly verdict: Verdict;
-  /** Why it failed, is invalid or is not measurable here. For a pass, what the pass is limited to, such as "at scale 0.01"; or empty. */
+  /** Explains the verdict. For a pass, it lists any caveats, such as "at scale 0.01", and may be empty. */
   readonly reason: string;
 }
 
-/** Milliseconds. */
+/** Latency percentiles, in milliseconds. */
 export interface Percentiles {
   readonly p50: number;
   readonly p95: number;
@@ -37,21 +42,22 @@ export interface StepSummary {
   readonly name: string;
   readonly startsAt: number;
   readonly seconds: number;
-  /** Set when the generator was the bottleneck. */
+  /** Describes how the load generator fell behind in this step. Null if the generator kept up. */
   readonly invalidReason: string | null;
   readonly requests: readonly RequestSummary[];
 }
 
-/** Each array has one value for each entry of `Timeline.at`; null where nothing was measured. */
+/** One value for each entry of `Timeline.at`. A value is null if nothing was measured in that interval. */
 export type Series = readonly (number | null)[];
 
 export interface Timeline {
   /** The start of each interval. */
   readonly at: readonly number[];
-  /** Scenarios a second that were due, and that completed without an error. */
+  /** Scenarios (request sequences, such as a login) scheduled per second. */
   readonly duePerSecond: Series;
+  /** Scenarios per second that completed without an error. */
   readonly completedPerSecond: Series;
-  /** p99 of the time from due to sent. ms */
+  /** The p99 delay between a scenario's scheduled and actual start, in ms. */
   readonly latenessP99: Series;
   readonly requests: readonly {
     readonly name: string;
@@ -64,11 +70,15 @@ export interface Timeline {
   }[];
 }
 
+/** The CPU use of one role, which is a service or Cassandra. */
 export interface RoleCpu {
   readonly role: string;
   /** Average busy cores, summed over the role's processes, during the measured steps. */
   readonly cores: number;
-  /** What one of prod's regions needs to serve the full criteria alone; null for roles that prod does not have, or when the run cannot tell. */
+  /**
+   * The capacity that one prod region needs to serve the full load by itself. Null if prod has no such service, or if
+   * the run cannot be extrapolated.
+   */
   readonly needed: {
     readonly cores: number;
     readonly instanceType: string;
@@ -80,20 +90,21 @@ export interface RoleCpu {
 
 export interface LoadTestResult {
   readonly format: 1;
-  /** `invalid` also when nothing was judged. */
+  /** The overall verdict. It is also `invalid` if no load criterion could be evaluated. */
   readonly verdict: Exclude<Verdict, 'not-measurable'>;
   /** One line, for example "pass at scale 0.01: 7 passed, 12 not measurable here". */
   readonly summary: string;
-  /** The share of the criteria's rates that was sent: 1 is the full load. */
+  /** The fraction of the full load that was sent. */
   readonly scale: number;
   readonly criteria: readonly JudgedCriterion[];
+  /** The name or URL of the system under test. */
   readonly target: string;
   readonly profile: string;
   /** ISO 8601 */
   readonly startedAt: string;
   readonly commit: string | null;
   readonly seededAccounts: number;
-  /** Empty if the target does not report it. */
+  /** The instances of the system under test. Empty if they are unknown. */
   readonly instances: readonly { readonly role: string; readonly type: string; readonly count: number }[];
   readonly generators: readonly {
     readonly name: string;
@@ -103,9 +114,9 @@ export interface LoadTestResult {
   }[];
   readonly steps: readonly StepSummary[];
   readonly timeline: Timeline;
-  /** Most frequent first. The error text comes from the target, so it is untrusted. */
+  /** Errors, most frequent first. The error text comes from the system under test, so it is untrusted. */
   readonly errors: readonly { readonly request: string; readonly error: string; readonly count: number }[];
-  /** `endsAt` is null for a fault that lasted to the end of the run. */
+  /** The injected faults. `endsAt` is null for a fault that lasted to the end of the run. */
   readonly faults: readonly { readonly name: string; readonly startsAt: number; readonly endsAt: number | null }[];
   readonly cpu: readonly RoleCpu[];
   readonly replicationLag: readonly (Percentiles & {
@@ -113,9 +124,12 @@ export interface LoadTestResult {
     readonly to: string;
     readonly samples: number;
   })[];
-  /** A webhead's call to a keysigner, less the time in the keysigner. `via` is what lies between them, for example "ALB". */
+  /**
+   * The latency of calls from the public HTTP service to the signing service, excluding the time spent in the signing
+   * service. `via` names the route between them, for example "ALB".
+   */
   readonly hop: (Percentiles & { readonly via: string; readonly samples: number }) | null;
-  /** Prod's monthly price at the criteria's traffic, largest group first. */
+  /** The estimated monthly cost of prod at `requestsPerSecond`. `groups` breaks it down, largest amount first. */
   readonly cost: {
     readonly dollarsAMonth: number;
     readonly budgetDollarsAMonth: number;

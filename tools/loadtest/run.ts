@@ -1,4 +1,7 @@
-/** One run: sets up the target, starts generators, probes and faults, and turns what they report into a result. */
+/**
+ * Runs one load test. It sets up the target (the system under test), starts the load generators and the replication lag
+ * probes, injects any faults, and builds the result.
+ */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { explain } from '../../app/cli/explain.ts';
@@ -16,9 +19,9 @@ import { type Evidence, type LagSample, slicesOf } from './verdict/evidence.ts';
 import { judgeRun } from './verdict/judge.ts';
 import { lagByDirection } from './verdict/load.ts';
 
-/** Scenarios a second that keep a generator process below half of a core. */
+/** The planned scenarios per second for each generator process. At this rate a process uses less than half a core. */
 const RATE_PER_PROCESS = 600;
-/** Enough that no account reaches its rate limits. */
+/** The default minimum of seeded accounts. It spreads the load so that no account reaches its rate limits. */
 const ACCOUNTS_MIN = 1000;
 const SMOKE_SCALE_MAX = 0.05;
 
@@ -32,7 +35,7 @@ type Schedule = ReturnType<typeof planSteps> & { readonly seconds: number; reado
 
 export async function runLoadTest(target: Target, options: RunOptions, context: RunContext): Promise<LoadTestResult> {
   const { profile, mix, faults } = options;
-  // Rates from a mix file are not scaled by default.
+  // The scale is the fraction of the full load to send. Rates from a `--mix` file are not scaled by default.
   const largest = profile === 'smoke' && target.topology !== undefined ? SMOKE_SCALE_MAX : 1;
   const scale = options.scale ?? (mix === undefined ? Math.min(largest, await target.defaultScale()) : 1);
   const { steps, sliceSeconds } = planSteps({ ...options, scale });
@@ -105,7 +108,10 @@ async function applyLoad(open: OpenTarget, schedule: Schedule, context: RunConte
   const lag: LagSample[] = [];
   const sent = { requests: 0, errors: 0 };
 
-  /** A fault may take down a measuring instance. The other results still count. */
+  /**
+   * Returns an error handler that only warns. An injected fault may take down an instance that is taking a measurement,
+   * and the other results remain valid.
+   */
   const warnAndReturn =
     <Fallback>(what: string, fallback: Fallback) =>
     (error: unknown) => {
@@ -159,7 +165,7 @@ async function applyLoad(open: OpenTarget, schedule: Schedule, context: RunConte
   return { startsAt, measurements, ready, lag, faults, cpu };
 }
 
-/** Measures during the sustained step, up to the first fault. */
+/** Measures CPU use from the start of the sustained step until the step ends or the first fault is injected. */
 async function measureCpu(open: OpenTarget, { steps, faults }: Schedule, startsAt: number, signal: AbortSignal) {
   const index = steps.findIndex(({ kind }) => kind === 'sustained');
   const from = steps.slice(0, index).reduce((sum, { seconds }) => sum + seconds, 0);

@@ -1,4 +1,7 @@
-/** Extrapolates prod's required instance counts from a run, and estimates its cost at the criteria's traffic. */
+/**
+ * Extrapolates from a load test how many instances prod needs, and estimates prod's monthly cost at the average request
+ * rate in regions/criteria.ts.
+ */
 
 import { execFile } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -17,13 +20,19 @@ import type { RoleCpu } from './result.ts';
 import type { BusyCores } from './targets/target.ts';
 import type { Evidence } from './verdict/evidence.ts';
 
-/** The target of the clusters' scaling policies. */
+/** The target CPU utilization of the services' Auto Scaling policies. */
 const UTILIZATION = 0.5;
-/** Below this scale, health checks and cold code take more CPU time than the load does. */
+/**
+ * The smallest fraction of the full load that can be extrapolated. Below it, health checks and JIT warm-up use more CPU
+ * time than the load does.
+ */
 const SCALE_MIN = 0.02;
 const [COST] = criteriaOf('cost');
 
-/** @param scale of the traffic model; undefined for another mix, from which nothing is extrapolated. */
+/**
+ * Sums the busy cores of each role (service), and extrapolates them to the full load.
+ * @param scale the fraction of the full load that was sent. Pass undefined for a custom mix, to skip extrapolation.
+ */
 export function cpuByRole(busy: readonly BusyCores[], scale: number | undefined): readonly RoleCpu[] {
   const clusters = scale !== undefined && scale >= SCALE_MIN ? productionClusters() : {};
   return [...Map.groupBy(busy, ({ role }) => role)].map(([role, own]) => {
@@ -40,12 +49,15 @@ function productionClusters(): Partial<Record<string, ClusterSize>> {
   try {
     return twoRegionsOf(loadEnvironment(COST?.environment ?? '')).clusters;
   } catch {
-    // `priceProduction` reports why there is no such environment.
+    // Ignore the error here: `priceProduction` reports why the environment cannot be loaded.
     return {};
   }
 }
 
-/** Synthesizes the templates of the working tree, and prices them. @returns the reason if that fails: the run's other results still count */
+/**
+ * Synthesizes the working tree's templates and estimates their cost. On failure, it returns the reason as a string
+ * instead of throwing, so that the load test can continue.
+ */
 export async function priceProduction(): Promise<Evidence['cost']> {
   if (COST === undefined) return 'regions/criteria.ts has no cost criterion';
   const { environment, averageRequestsPerSecond: requestsPerSecond } = COST;

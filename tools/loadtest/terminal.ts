@@ -1,4 +1,4 @@
-/** The result as text for a terminal: measurements first, so that the verdict is the last line. */
+/** Formats a load test result for the terminal. The measurements come first, so that the verdict is the last line. */
 
 import { escapeForTerminal } from '../../app/platform/terminal-text.ts';
 import type { LoadTestResult, StepSummary } from './result.ts';

@@ -1,4 +1,7 @@
-/** Seeds Cassandra with plain writes, which cost a fraction of the conditional writes (LWTs) of a sign-up. */
+/**
+ * Inserts load test accounts into Cassandra. It uses plain writes, which are much cheaper than the conditional writes
+ * (LWTs) of a real sign-up.
+ */
 
 import { readRow } from '../../storage/cassandra/claims.ts';
 import type { CassandraClient, NamedValues } from '../../storage/cassandra/client.ts';
@@ -9,8 +12,8 @@ import { DEVICE_OF_SESSION, STATEMENTS } from '../../storage/cassandra/statement
 import type { SeededRecords, SeedTarget } from './seed.ts';
 
 /**
- * The timestamp of every seeded cell, in microseconds. It is older than every write of a dbwriter, so the seeded value loses to each of them,
- * in whichever order they arrive. That makes it safe to mix these writes with LWTs, and to repeat them.
+ * The write timestamp of every seeded cell, in microseconds. It predates all writes by the service, so those writes
+ * always win, regardless of arrival order. The seed writes are therefore safe to repeat and to mix with LWTs.
  */
 const WRITTEN_AT = Date.UTC(2020, 0, 1) * 1000;
 
@@ -21,9 +24,10 @@ const INSERT_ACCOUNT = insertInto('picl_claims.accounts', CLAIM);
 const INSERT_SESSION = insertInto('picl.sessions', [...namesOf(columns.SESSION), 'device_id']);
 const INSERT_ATTACHMENT = insertInto('picl.session_devices', ['session_stored_id', 'uid', ...DEVICE_OF_SESSION]);
 
-/** Closing the target closes the client. */
+/** Creates the `SeedTarget` for Cassandra. Closing it also closes `client`. */
 export function createCassandraTarget(client: CassandraClient): SeedTarget {
-  // EACH_QUORUM: every region has an account before it counts as seeded, and the slowest region sets the pace.
+  // EACH_QUORUM ensures that an account is in every region before it counts as seeded. It also limits seeding to the
+  // speed of the slowest region.
   const write = (cql: string, values: NamedValues, seconds: number): Promise<void> =>
     client.write(cql, { written_at: WRITTEN_AT, ...values, seconds }, { confirmed: 'each-quorum' });
   const writeAll = ({ account, session, device }: SeededRecords): Promise<void>[] => {
@@ -48,11 +52,13 @@ export function createCassandraTarget(client: CassandraClient): SeedTarget {
   };
   return {
     batchMax: 256,
-    // The count is a row of picl.newest_tokens under a key that cannot be a uid.
+    // The number of seeded accounts is stored in the `created_at` column of a picl.newest_tokens row, under a key that
+    // cannot be a real uid.
     readCount: async (uid) =>
       columns.numberOf(await readRow(client, STATEMENTS.readNewest, { uid, kind: 'count' }), 'created_at'),
     insert: async (batch, { key, count }) => {
-      // All writes settle before a failure is reported, so that a retry does not add to those in flight.
+      // Wait for all writes before reporting a failure, so that a retry does not overlap writes that are still in
+      // flight.
       for (const result of await Promise.allSettled(batch.flatMap(writeAll)))
         if (result.status === 'rejected') throw result.reason;
       // The timestamp rises with the count, so the highest count wins.

@@ -1,4 +1,8 @@
-/** The load test commands that access the store directly. They print one JSON object per line. */
+/**
+ * The entry point of `loadtest-store`, which accesses the account store directly. `seed` inserts test accounts, and
+ * `probe` measures replication lag between regions. Both print one JSON object per line. On AWS they use the
+ * configuration of a dbwriter, the service that writes to the store.
+ */
 
 import { parseArgs } from 'node:util';
 import { describeError } from '../../platform/log-errors.ts';
@@ -28,7 +32,7 @@ async function runSeed(args: string[]): Promise<void> {
   const { values } = parseArgs({ args, options: { count: TEXT, secret: TEXT, 'data-dir': TEXT } });
   const { secret = '', 'data-dir': folder } = values;
   const count = integer('--count', values.count, 2_000_000);
-  // The value is not quoted: it may be the secret itself.
+  // Leave the value out of the error, because the user may have passed the secret itself.
   if (!/^(file|secretsmanager):./.test(secret)) throw new Error('--secret: must be file:PATH or secretsmanager:NAME');
   const { target, keyring } = await (folder === undefined
     ? openDbwriterTarget(readDbwriterConfig(process.env))
@@ -67,6 +71,6 @@ try {
   if (command !== 'seed' && command !== 'probe') throw invalid('command', command, USAGE);
   await (command === 'seed' ? runSeed(args) : runProbe(args));
 } catch (error) {
-  // Open connections would keep the process alive.
+  // Exit explicitly, because open connections would keep the process alive.
   process.stderr.write(`loadtest-store: ${describeError(error).message}\n`, () => process.exit(1));
 }

@@ -1,4 +1,7 @@
-/** Measures replication lag: each region's probe writes one row a second, and polls its own replicas for the rows of the others. */
+/**
+ * Measures Cassandra's cross-region replication lag during a load test. A probe in each region writes one heartbeat row
+ * per second, and polls the local replicas for the other regions' heartbeats.
+ */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { CassandraClient } from '../../storage/cassandra/client.ts';
@@ -8,13 +11,16 @@ import { StoreUnavailable } from '../../storage/errors.ts';
 import type { QueuedMail } from '../../storage/mail-ports.ts';
 
 const POLL_MS = 20;
-/** After the stop, the probe waits this long for writes that are still on their way. */
+/** How long a stopped probe waits for rows that are still being replicated. */
 const LINGER_MS = 2000;
 const PAGE_ROWS = 60;
-/** Longer than the longest probe, so that no row expires before it is read. */
+/** The TTL of a row. It exceeds the longest probe run, so that no row expires before it is read. */
 const ROW_SECONDS = 5 * 86_400;
 
-/** `at` is the time of the write, in ms since the epoch. With `arrived: false`, `ms` is a lower bound. */
+/**
+ * One lag measurement. `at` is the time of the write, in ms since the epoch, and `ms` is the lag. If `arrived` is
+ * false, the row had not arrived when the probe stopped, so `ms` is a lower bound.
+ */
 export type LagSample = { type: 'lag'; at: number; from: string; to: string; ms: number; arrived?: false };
 
 interface ProbeDeps {
@@ -24,17 +30,21 @@ interface ProbeDeps {
   readonly onSample: (sample: LagSample) => void;
 }
 
-// Rows are in picl.mails, which dbwriters read only by the name of their region. A row's id is its second since the epoch.
+// Heartbeats reuse the email queue table, picl.mails. The service ignores them, because it reads only partitions that
+// are named after a region. A row's ID is its Unix time in seconds.
 const partitionOf = (region: string) => ({ region: `lag-probe:${region}`, minute: 0 });
 const idOf = (second: number): string => String(second).padStart(12, '0');
 const secondOf = (ms: number): number => Math.floor(ms / 1000);
 
-/** The client logs why the store is unavailable, and the probe continues. */
+/** Ignores `StoreUnavailable`, so that the probe continues. The Cassandra client has already logged the cause. */
 function ignoreUnavailable(error: unknown): undefined {
   if (!(error instanceof StoreUnavailable)) throw error;
 }
 
-/** Each row names the last acknowledged one, so that a reader can tell a failed write from a late one. `end` says that no more follow. */
+/**
+ * Returns a function that writes one heartbeat. The row's `sealed` column holds the ID of the last acknowledged
+ * heartbeat, so that a reader can distinguish a failed write from a delayed write. The last row has the kind `end`.
+ */
 export function createLagWriter({
   client,
   region,
@@ -48,7 +58,10 @@ export function createLagWriter({
   };
 }
 
-/** Reads the rows that one other region writes from now on. Hints are replayed in any order, so gaps are read again until they close. */
+/**
+ * Reads the heartbeats that the region `from` writes from now on. Hinted handoff can deliver rows out of order, so the
+ * reader keeps polling for missing rows until they arrive.
+ */
 export function createLagReader({ client, region, now, onSample }: ProbeDeps, from: string) {
   const startedAt = now();
   const missing = new Set<number>();
@@ -56,7 +69,9 @@ export function createLagReader({ client, region, now, onSample }: ProbeDeps, fr
   const accept = ({ id, kind, sealed, takenAt: at }: QueuedMail): void => {
     const [second, previous] = [Number(id), Math.max(Number(sealed), secondOf(startedAt))];
     if (at < startedAt || (second <= newest && !missing.has(second))) return;
+    // Unseen rows up to the last acknowledged heartbeat may still arrive.
     for (let gap = newest + 1; gap <= previous; gap += 1) missing.add(gap);
+    // The writes between that heartbeat and this row failed, so stop waiting for them and for this row.
     for (let gap = previous + 1; gap <= second; gap += 1) missing.delete(gap);
     if (second > newest) [newest, hasEnded] = [second, kind === 'end'];
     if (kind !== 'end') onSample({ type: 'lag', at, from, to: region, ms: Math.max(0, now() - at) });
@@ -66,7 +81,7 @@ export function createLagReader({ client, region, now, onSample }: ProbeDeps, fr
     const rows = await client.read(STATEMENTS.mailsAfter, values).catch(ignoreUnavailable);
     for (const row of rows ?? []) accept(queuedMail(row));
   };
-  /** Seconds up to `until` (ms) whose row is expected and has not arrived. */
+  /** Returns the IDs of the rows that are expected by the time `until` (ms since the epoch) and have not arrived. */
   const awaited = (until: number): number[] => {
     const later = Array.from({ length: hasEnded ? 0 : secondOf(until) - newest }, (_, index) => newest + 1 + index);
     return [...missing, ...later].filter((second) => second <= secondOf(until)).sort((a, b) => a - b);
@@ -88,7 +103,7 @@ export function createLagReader({ client, region, now, onSample }: ProbeDeps, fr
   };
 }
 
-/** Runs until `stop` aborts, and at most LINGER_MS and one request longer. */
+/** Runs the probe until `stop` is aborted. Shutdown takes at most LINGER_MS plus one request. */
 export async function probe(deps: ProbeDeps, others: readonly string[], stop: AbortSignal): Promise<void> {
   const { now } = deps;
   const writeRows = async (): Promise<void> => {
@@ -102,7 +117,7 @@ export async function probe(deps: ProbeDeps, others: readonly string[], stop: Ab
   };
   const readRows = async (from: string): Promise<void> => {
     const reader = createLagReader(deps, from);
-    // Rows are written on the second, so nothing is read between one's arrival and the next second.
+    // Rows are written at the start of each second, so skip polling once the current second's row has arrived.
     while (!stop.aborted) await Promise.all([reader.isComplete(now()) || reader.poll(), sleep(POLL_MS)]);
     const stoppedAt = now();
     while (!reader.isComplete(stoppedAt) && now() < stoppedAt + LINGER_MS)

@@ -1,4 +1,4 @@
-/** Fills a store with accounts that can log in, each with one session and its device. */
+/** Seeds the account store for a load test: inserts accounts that can log in, each with one session and one device. */
 
 import { hash, randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,25 +12,41 @@ import { StoreUnavailable } from '../../storage/errors.ts';
 import type { DeviceWithSession, SealedAccountRecord } from '../../storage/records.ts';
 import type { SeededAccounts } from '../seeded-accounts.ts';
 
-/** Accounts are created in the year before this date. It is fixed, so that a repeated write has the same keys and generation. */
+/**
+ * Account creation times are spread over the year before this date. The date is fixed, so that writing an account again
+ * produces the same keys and the same generation (the account's password version).
+ */
 const CREATED_BEFORE = Date.UTC(2025, 0, 1);
-/** A device polls every 12 minutes and its last use is written hourly, so one request in six finds that write due. */
+/**
+ * The maximum age of a session's last-access time. A device polls every 12 minutes and the service updates that time
+ * hourly, so one request in six causes an update. Ages of up to 72 minutes reproduce that ratio.
+ */
 const LAST_USE_AGE_MS_MAX = 72 * MINUTE_MS;
 const USER_AGENT = 'Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0';
-/** Batches grow while they take less than this, and shrink otherwise: far below the time for which a dbwriter waits for the store. */
+/**
+ * The target duration of a batch, which is far below the service's store timeout. The batch size grows after a faster
+ * batch and shrinks after a slower batch.
+ */
 const BATCH_MS = 400;
 const BATCH_MIN = 8;
-/** Consecutive attempts at one batch: enough for a long garbage collection or a restarted Cassandra node. */
+/** The maximum number of attempts for one batch. It outlasts a long GC pause or the restart of a Cassandra node. */
 const ATTEMPTS_MAX = 30;
 
 export type SeededRecords = DeviceWithSession & { readonly account: SealedAccountRecord };
 
-/** A store that takes accounts in bulk. It keeps a count of the seeded accounts under a key of at most 64 characters. */
+/**
+ * A store that supports bulk inserts of accounts. It also stores the number of seeded accounts, under a key of at most
+ * 64 characters, so that seeding can resume.
+ */
 export interface SeedTarget {
-  /** The most accounts in one call of `insert`. */
+  /** The maximum number of accounts per `insert` call. */
   readonly batchMax: number;
   readCount(key: string): Promise<number>;
-  /** Inserts the accounts, then raises the count. Can be repeated, and never undoes a later change. @throws StoreUnavailable */
+  /**
+   * Inserts the accounts, then raises the stored count. The call is idempotent, and never overwrites a later change to
+   * an account.
+   * @throws StoreUnavailable
+   */
   insert(batch: readonly SeededRecords[], progress: { readonly key: string; readonly count: number }): Promise<void>;
   close(): Promise<void>;
 }
@@ -44,7 +60,10 @@ interface SeedOptions {
   readonly retryDelayMs?: number;
 }
 
-/** Adds those of the first `count` accounts that no earlier run has added. @throws StoreUnavailable */
+/**
+ * Inserts accounts until `count` are seeded, resuming where an earlier run stopped.
+ * @throws StoreUnavailable
+ */
 export async function seed(target: SeedTarget, options: SeedOptions): Promise<void> {
   const { accounts, count, onProgress, retryDelayMs = 2000 } = options;
   const key = `loadtest-seed:${accounts.uidOf(0)}`;
@@ -81,6 +100,7 @@ async function createRecordFactory({ accounts, keyring }: SeedOptions): Promise<
     const [uid, email, kB] = [accounts.uidOf(n), accounts.emailOf(n), Buffer.from(accounts.kBOf(n), 'hex')];
     const keys = deriveToken('sessionToken', Buffer.from(accounts.sessionTokenOf(n), 'hex'));
     const tokenId = keys.tokenId.toString('hex');
+    // Derive the ages, the device ID and the key kA from the account's key kB, so that they are repeatable.
     const bytes = hash('sha512', kB, 'buffer');
     const ageOf = (index: number, maxMs: number) => Math.floor((bytes.readUInt32BE(4 * index) / 2 ** 32) * maxMs);
     const accountAgeMs = ageOf(0, 365 * DAY_MS);
@@ -99,12 +119,12 @@ async function createRecordFactory({ accounts, keyring }: SeedOptions): Promise<
       session: {
         ...{ storedId, uid, sealedHawkKey: sealHawkKey(keys.hawkKey, tokenId), generation, createdAt, lastAccessAt },
         ...{ syncedAt: lastAccessAt - ageOf(3, DAY_MS), userAgent: USER_AGENT },
-        // A session with a device neither expires nor is evicted by later logins.
+        // A session that has a device does not expire, and later logins do not evict it.
         ...{ deviceId: id, clientId: null, scope: null, deadAt: null },
       },
       device: {
         ...{ uid, id, sessionStoredId: storedId, name: 'Firefox on a load generator', type: 'desktop', createdAt },
-        // Without a push endpoint, a load test sends nothing to other hosts.
+        // The device has no push endpoint, so that the service sends no push notifications to other hosts.
         ...{ pushCallback: null, pushPublicKey: null, pushAuthKey: null, availableCommands: null },
       },
     };

@@ -1,17 +1,19 @@
-/** Seeds a SQLite file, also while a dbwriter uses it: each batch is one short transaction. */
+/**
+ * Inserts load test accounts into a SQLite file. Each batch is one short transaction, so the service can keep running.
+ */
 
 import { DatabaseSync, type StatementSync } from 'node:sqlite';
 import { accountRow } from '../../storage/sql/account-operations.ts';
 import type { Tables } from '../../storage/sql/schema.ts';
 import type { SeedTarget } from './seed.ts';
 
-/** Longest wait for the dbwriter's transactions. */
+/** How long to wait while the running service holds the write lock. */
 const BUSY_MS_MAX = 30_000;
 
 /** @param file a database that has this release's schema. */
 export function openSqliteTarget(file: string): SeedTarget {
   const sqlite = new DatabaseSync(file, { timeout: BUSY_MS_MAX });
-  // NORMAL: a power failure loses only whole batches, with their count.
+  // NORMAL is enough: a power failure can lose whole batches, but the stored count is rolled back with them.
   sqlite.exec('PRAGMA synchronous = NORMAL; PRAGMA cache_size = -65536');
   const statements = new Map<string, StatementSync>();
   /** @returns whether the row was written. */
@@ -25,7 +27,7 @@ export function openSqliteTarget(file: string): SeedTarget {
   };
   return {
     batchMax: 4096,
-    // The count is a rate limit counter that never expires.
+    // The number of seeded accounts is stored in the rate limit table, as a counter that never expires.
     readCount: async (key) =>
       Number(sqlite.prepare('SELECT hits FROM limits WHERE limitKey = ?').get(key)?.['hits'] ?? 0),
     insert: async (batch, { key, count }) => {
@@ -43,7 +45,7 @@ export function openSqliteTarget(file: string): SeedTarget {
       );
       sqlite.exec('COMMIT');
     },
-    // Also rolls back a batch that failed.
+    // Closing the database also rolls back the transaction of a failed batch.
     close: async () => sqlite.close(),
   };
 }

@@ -1,4 +1,8 @@
-/** Opens the store of a dbwriter or a box, and refuses to seed one that may keep real data. */
+/**
+ * Opens an account store for load test seeding, and rejects a store that may hold real data. The store is either the
+ * SQLite file of a box (the single-host deployment) or the Cassandra cluster of a dbwriter (the service that writes
+ * accounts).
+ */
 
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -16,14 +20,20 @@ import { createCassandraTarget } from './cassandra-target.ts';
 import type { SeedTarget } from './seed.ts';
 import { openSqliteTarget } from './sqlite-target.ts';
 
-/** The SMTP port of a load test environment's mail sink. */
+/** The SMTP port of a load test environment's mail sink, which captures email instead of delivering it. */
 const SINK_PORT = 2525;
-/** A quarter of these may involve other regions: room for the largest batch, at six writes an account. */
+/**
+ * The Cassandra client's limit on concurrent requests. Cross-region requests may use a quarter of it, which is enough
+ * for the largest batch at six writes per account.
+ */
 const REQUESTS_MAX = 8192;
 
 type OpenedTarget = { readonly target: SeedTarget; readonly keyring: SealingKeyring };
 
-/** A box in production always has an https URL, and one with a loopback URL has no users on other hosts. */
+/**
+ * Opens a box's store if the box has an http URL on loopback. A production box always uses https, and a loopback URL
+ * cannot have users on other hosts.
+ */
 export async function openBoxTarget(folder: string): Promise<OpenedTarget> {
   const [file, operatorsFile] = [resolve(folder, 'accounts.sqlite'), resolve(folder, OPERATORS_FILE)];
   const absent = [file, operatorsFile].find((path) => !existsSync(path));
@@ -37,7 +47,10 @@ export async function openBoxTarget(folder: string): Promise<OpenedTarget> {
   return { keyring, target: openSqliteTarget(file) };
 }
 
-/** The rules of `regions/` make every environment that keeps data send its email through SES. */
+/**
+ * Opens a dbwriter's store if the dbwriter sends email to a mail sink. This excludes environments with real data,
+ * because the rules in `regions/` require them to use SES.
+ */
 export async function openDbwriterTarget(config: DbwriterConfig): Promise<OpenedTarget> {
   const { DBWRITER_MAIL_TRANSPORT: transport, DBWRITER_SMTP_PORT: port } = config;
   const isSecured = config.DBWRITER_SMTP_TLS || config.DBWRITER_SMTP_TLS_FIRST || config.DBWRITER_SMTP_LOGIN_SECRET;
@@ -50,7 +63,7 @@ export async function openDbwriterTarget(config: DbwriterConfig): Promise<Opened
   return { keyring, target: createCassandraTarget(await openCassandra(config)) };
 }
 
-/** Connects with the dbwriter's role. Logs go to stderr, since stdout carries results. */
+/** Connects with the dbwriter's Cassandra role. Logs go to stderr, because stdout carries the results. */
 export async function openCassandra(config: DbwriterConfig): Promise<CassandraClient> {
   const settings = storeOf('DBWRITER', config);
   if (settings.STORE !== 'cassandra')

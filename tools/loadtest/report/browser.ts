@@ -1,4 +1,7 @@
-/** The report's script: plots rate, latency and errors for each run, with shared scales and one cursor. */
+/**
+ * The browser script of the load test's HTML report. It plots each run's rate, latency and errors with uPlot. Runs
+ * share their axis scales, and the cursor is synchronized across all plots.
+ */
 
 import uPlot from 'uplot';
 import type { LoadTestResult, Series } from '../result.ts';
@@ -21,12 +24,13 @@ const highest = (values: Series) => values.reduce<number>((max, value) => Math.m
 const end = highest(runs.flatMap((run) => [...run.timeline.at, ...run.steps.map((s) => s.startsAt + s.seconds)]));
 const ranked = (by: 'perSecond' | 'p50') => requests.toSorted((a, b) => sum(b[by]) - sum(a[by]));
 const names = (by: 'perSecond' | 'p50') => [...new Set(ranked(by).map(({ name }) => name))];
+/** The overview plots the four most frequent and the two slowest requests. */
 const overview = [...new Set([...names('perSecond').slice(0, 4), ...names('p50').slice(0, 2)])];
 const format = (value: number | null) => value?.toLocaleString('en-US', { maximumSignificantDigits: 4 }) ?? '';
 const clock = (s: number) => `${Math.floor(s / 60)}:${String(Math.floor(s % 60)).padStart(2, '0')}`;
 let plots: uPlot[] = [];
 
-/** The rate, latency and error charts of the selected request, or of the overview. */
+/** Returns the rate, latency and error charts for the selected request, or the overview charts if none is selected. */
 function chartsOf({ timeline }: Run, selected?: string): Chart[] {
   const request = (name: string) => timeline.requests.find((one) => one.name === name);
   if (selected !== undefined) {
@@ -48,7 +52,7 @@ function chartsOf({ timeline }: Run, selected?: string): Chart[] {
   ];
 }
 
-/** Marks and labels the steps and, below them, the faults, which are shaded. */
+/** Draws a labeled gray line at the start of each load step, and a labeled red band for each injected fault. */
 function drawMarks(plot: uPlot, { steps, faults }: Run): void {
   const [{ ctx, bbox }, px] = [plot, uPlot.pxRatio];
   const mark = (name: string, from: number, to: number, color: string, top: number) => {
@@ -73,7 +77,8 @@ function drawPlot(host: HTMLElement, run: Run, [title, ...lines]: Chart, max: nu
   // A log scale has no zero, so it starts at 0.5 ms.
   const logScale: uPlot.Scale = { distr: 3, clamp: 0.5, range: [0.5, Math.max(10, max * 1.2)] };
   const decades: uPlot.Axis = { splits: DECADES.filter((ms) => ms <= Math.max(10, max)), filter: (_, all) => all };
-  // Each value holds for its interval. A sloped line would show errors before the fault that caused them.
+  // Draw steps, because each value covers a whole interval. A sloped line would show errors before the fault that
+  // caused them.
   const paths = uPlot.paths.stepped?.({ align: 1, alignGaps: 1 });
   const series = lines.map(([label, , stroke, dash]): uPlot.Series => {
     return { label, stroke, dash, paths, points: { show: false }, width: 1.75, value: (_, value) => format(value) };
@@ -93,7 +98,7 @@ function drawPlot(host: HTMLElement, run: Run, [title, ...lines]: Chart, max: nu
     hooks: { drawAxes: [(plot) => drawMarks(plot, run)] },
   };
   const { at } = run.timeline;
-  // One more point closes the last interval.
+  // Append a point at the end of the last interval, so that the interval is drawn.
   const times = at.length === 0 ? [] : [...at, (at.at(-1) ?? 0) + (at[1] ?? end) - (at[0] ?? 0)];
   const data = lines.map(([, values]) => times.map((_, i) => values?.[Math.min(i, at.length - 1)] ?? null));
   return new uPlot(options, [times, ...data], host);

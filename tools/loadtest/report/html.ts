@@ -1,11 +1,13 @@
-/** Escaped HTML, and the report's tables, which show one run or two side by side. */
+/**
+ * HTML helpers for the load test report: a template tag that escapes values, and tables that compare up to two runs.
+ */
 
 import { formatNumber } from '../verdict/evidence.ts';
 
 export type Html = { readonly markup: string };
 /** Strings are escaped, numbers are formatted, and null is left out. */
 export type Content = Html | string | number | null | readonly Content[];
-/** Cells by column title. The first column is the row's key. */
+/** Maps each column title to a function that renders its cell. The first column identifies the row. */
 export type Columns<Row> = Readonly<Record<string, (row: Row) => Content>>;
 type Pair<Row> = [key: string, rows: (Row | null)[]];
 
@@ -24,7 +26,9 @@ function markupOf(value: Content): string {
 
 export const runName = (index: number): string => (index === 0 ? 'Run A' : 'Run B');
 
-/** Pairs the runs' rows by key, and by order where a key repeats. Null stands for a row that a run lacks. */
+/**
+ * Matches the rows of the runs by key. Rows with the same key are matched in order. A run that lacks a row gets null.
+ */
 export function pairUp<Row>(runs: readonly (readonly Row[])[], keyOf: (row: Row) => string): Pair<Row>[] {
   const grouped = runs.map((rows) => Map.groupBy(rows, keyOf));
   return [...new Set(runs.flat().map(keyOf))].flatMap((key) => {
@@ -33,7 +37,7 @@ export function pairUp<Row>(runs: readonly (readonly Row[])[], keyOf: (row: Row)
   });
 }
 
-/** A table with one group of columns per run. Null when there are no rows. */
+/** Renders a table with one group of columns per run. Returns null if there are no rows. */
 export function table<Row>(caption: Content, runs: readonly (readonly Row[])[], columns: Columns<Row>): Html | null {
   const [keyColumn, ...values] = Object.entries(columns);
   const pairs = pairUp(runs, (row) => markupOf(keyColumn?.[1](row) ?? null));
@@ -57,7 +61,7 @@ export function table<Row>(caption: Content, runs: readonly (readonly Row[])[], 
 <tbody>${rows}</tbody></table></div>\n`;
 }
 
-/** Run B's change from run A. Changes below 5 % are left out as noise. */
+/** Renders the relative change from run A to run B. Changes of up to 5 % are omitted as noise. */
 function change(from: unknown, to: unknown): Html | null {
   if (typeof from !== 'number' || typeof to !== 'number' || Math.abs(to - from) <= Math.abs(from) / 20) return null;
   return html`<small class="change">${from <= 0 ? 'from 0' : CHANGE.format(to / from - 1)}</small>`;

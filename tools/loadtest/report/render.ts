@@ -43,7 +43,10 @@ caption { padding: .4rem 0; font-weight: 600; text-align: left } .scroll tr { br
 @media print { body { padding: 0 } .scroll { overflow: visible } .compared .scroll { zoom: .65 } #selector, .u-over, .u-under, .u-axis { display: none !important } .uplot, .u-wrap, .uplot canvas { width: 100% !important; height: auto !important } }
 `;
 
-/** The report of one run, or of two side by side. The page works offline, and its policy forbids all network access. */
+/**
+ * Renders one run, or two runs side by side. The page works offline, and its Content Security Policy blocks all network
+ * access.
+ */
 export function renderReport(results: readonly LoadTestResult[]): string {
   if (results.length < 1 || results.length > 2)
     throw new RangeError(`a report shows 1 or 2 results, but got ${results.length}`);
@@ -53,7 +56,7 @@ export function renderReport(results: readonly LoadTestResult[]): string {
   const script = outputFiles.map(({ text }) => text).join('');
   const style = uplotFile('dist/uPlot.min.css') + STYLE;
   const hash = (text: string) => `'sha256-${createHash('sha256').update(text).digest('base64')}'`;
-  // Without "<", no string can close the script element or open a comment in it.
+  // Escape "<", so that no string in the data can close the script element or open an HTML comment.
   const data = JSON.stringify(results.map(({ timeline, steps, faults }) => ({ timeline, steps, faults }))).replaceAll(
     '<',
     '\\u003c',

@@ -1,4 +1,7 @@
-/** The report's content, from the verdict to the test setup. */
+/**
+ * Renders the sections of the load test's HTML report. Each section shows one run, or two runs side by side. The
+ * criteria are the pass/fail requirements in regions/criteria.ts.
+ */
 
 import type { JudgedCriterion, LoadTestResult, Percentiles, RequestSummary, StepSummary, Verdict } from '../result.ts';
 import { type Columns, type Content, type Html, html, pairUp, runName, table } from './html.ts';
@@ -94,7 +97,7 @@ function errors(runs: Runs): Html {
 function capacity(runs: Runs): Html {
   const rows = runs.map((run) => run.cpu);
   const tooFew = html`<b class="badge fail">too few</b>`;
-  const content = table('Used in this test, and needed for one prod region to serve the full criteria alone', rows, {
+  const content = table('CPU used in this test, and CPU that one prod region needs to serve the full load', rows, {
     Role: (row) => row.role,
     'Cores used': (row) => row.cores,
     'Cores needed': (row) => row.needed?.cores ?? null,
@@ -128,7 +131,7 @@ function cost(runs: Runs): Html {
     'Relative size': (row) =>
       html`<svg class="bar" aria-hidden="true"><rect height="100%" rx="2" width="${row.dollarsAMonth / onePercent}%"/></svg>`,
   });
-  return section("Cost of prod at the criteria's traffic", [totals, groups]);
+  return section('Estimated cost of prod', [totals, groups]);
 }
 
 function setup(runs: Runs): Html {

@@ -1,4 +1,4 @@
-/** An environment's Auto Scaling groups: finding their instances, starting generators, and replacing instances as a deploy does. */
+/** Auto Scaling operations for the load test: lists instances, starts load generators, and simulates a deploy. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import sdk from '@aws-sdk/client-auto-scaling';
@@ -11,7 +11,7 @@ import type { RunContext } from './target.ts';
 
 const LAUNCH_MS_MAX = 600_000;
 const REFRESH_POLL_MS = 5000;
-/** The update policy of lib/cluster/cluster.ts, except that unchanged instances are replaced too. */
+/** Matches the deploy's update policy in lib/cluster/cluster.ts, except that unchanged instances are also replaced. */
 const AS_A_DEPLOY = { MinHealthyPercentage: 100, MaxHealthyPercentage: 134, InstanceWarmup: 90, SkipMatching: false };
 const STOP_ACTION = 'stop-generators';
 
@@ -40,7 +40,10 @@ function call<Result>(
   });
 }
 
-/** The groups of the regions that serve. A group's Name tag is the environment and its role, or the name of its Cassandra node or log router. */
+/**
+ * Lists the environment's Auto Scaling groups in the regions that serve traffic. A group's Name tag has the form
+ * "ENVIRONMENT NAME", where NAME is a service or a numbered node, such as the Cassandra node `ring-1`.
+ */
 export async function readGroups(environment: Environment): Promise<readonly Group[]> {
   const groups: Group[] = [];
   for (const { name: region } of servingRegions(environment)) {
@@ -48,6 +51,7 @@ export async function readGroups(environment: Environment): Promise<readonly Gro
       for await (const page of sdk.paginateDescribeAutoScalingGroups({ client }, {}, bounded())) {
         for (const group of page.AutoScalingGroups ?? []) {
           const [owner, member = ''] = group.Tags?.find(({ Key }) => Key === 'Name')?.Value?.split(' ') ?? [];
+          // `Status` is set only while a group is being deleted.
           if (owner === environment.name && group.Status === undefined) groups.push(toGroup(group, region, member));
         }
       }
@@ -71,8 +75,9 @@ function toGroup(group: sdk.AutoScalingGroup, region: string, member: string): G
 }
 
 /**
- * Scales the generators' group out until the run ends. A scheduled action scales it to zero after `secondsMax`, in case this process is killed.
- * @returns the instances, once they are in service
+ * Scales out the load generators' group for the duration of the run. In case this process is killed, a scheduled action
+ * scales the group to zero after `secondsMax` plus the launch timeout.
+ * @returns the instances, once they are in service.
  */
 export async function startGenerators(
   environment: Environment,
@@ -122,7 +127,10 @@ export async function startGenerators(
   return retryFor(inService, LAUNCH_MS_MAX, signal);
 }
 
-/** Replaces every instance of a group, new ones first, as a deploy does. It is cancelled if `signal` aborts. */
+/**
+ * Replaces every instance of a group, launching before terminating as a deploy does. Aborting `signal` stops the wait,
+ * and the run's cleanup cancels an unfinished refresh.
+ */
 export async function refreshGroup(
   { region, name: AutoScalingGroupName, role }: Group,
   signal: AbortSignal,

@@ -1,4 +1,7 @@
-/** Turns the value of `--target` into a target. */
+/**
+ * Resolves the load test's `--target` option. The value is a URL, an environment name, `box` (a local single-host
+ * deployment) or `rehearsal` (the local emulation of AWS).
+ */
 
 import { serviceUrlOf } from '../../../app/cli/options.ts';
 import { regionalName } from '../../../lib/names.ts';
@@ -13,7 +16,7 @@ interface UrlOptions {
   readonly allowRemote: boolean;
 }
 
-/** @throws Error that says what is allowed */
+/** @throws Error that lists the allowed values if `text` is not a known target. */
 export async function chooseTarget(text: string, { mailUrl, allowRemote }: UrlOptions): Promise<Target> {
   if (/^https?:$/.test(URL.parse(text)?.protocol ?? ''))
     return urlTarget(serviceUrlOf(text), { mailUrl, isAllowed: (host) => allowRemote || isDisposable(host) });
@@ -29,7 +32,7 @@ export async function chooseTarget(text: string, { mailUrl, allowRemote }: UrlOp
   );
 }
 
-/** Whether a host is a public name of an environment that keeps no data. */
+/** Returns whether `host` is a public DNS name of a disposable environment (`keepsData: false`). */
 function isDisposable(host: string): boolean {
   return loadEnvironmentsWithoutImages().some(
     ({ keepsData, accountsName, tokensName, regions }) =>

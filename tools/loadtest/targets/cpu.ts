@@ -1,4 +1,6 @@
-/** Measures how many cores each role keeps busy: from CPU time counters on this host, or from CloudWatch on AWS. */
+/**
+ * Measures how many cores each role (service) uses during a load test, from local CPU time counters or from CloudWatch.
+ */
 
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,10 +13,10 @@ import type { BusyCores, MeasureCpu } from './target.ts';
 const TICK_MS = 10;
 
 interface CpuCounter {
-  /** A process or an instance. */
+  /** A process ID or an instance ID. */
   readonly id: string;
   readonly role: string;
-  /** Cumulative CPU time since it started. */
+  /** Cumulative CPU time since the process or instance started. */
   readonly cpuMs: number;
 }
 
@@ -29,7 +31,10 @@ export function cpuFromCounters(read: () => Promise<readonly CpuCounter[]>): Mea
   };
 }
 
-/** The box's processes, named after their programs; the stretcher counts as its webhead. Empty without /proc. */
+/**
+ * Reads the CPU counters of all descendants of `pid`. A process's role is its script name, except that the password
+ * hashing process (stretcher) counts toward the HTTP service (webhead). Returns an empty list if /proc is unavailable.
+ */
 export async function countersBelow(pid: number): Promise<readonly CpuCounter[]> {
   const read = (path: string) => readFile(`/proc/${path}`, 'utf8').catch(() => '');
   const children = (await read(`${pid}/task/${pid}/children`)).split(' ').filter(Boolean);
@@ -46,8 +51,8 @@ export async function countersBelow(pid: number): Promise<readonly CpuCounter[]>
 }
 
 /**
- * Keysigners accept no commands, so this reads each instance's `CPUUtilization`. Without detailed monitoring that has one value in five minutes, and
- * a shorter step has no result.
+ * Reads each instance's `CPUUtilization` metric, because the signing service's instances do not accept SSM commands.
+ * Without detailed monitoring, the metric has one data point per five minutes, so a shorter measurement has no result.
  */
 export function cpuFromCloudWatch(readGroups: () => Promise<readonly Group[]>): MeasureCpu {
   return async (seconds, signal) => {
@@ -70,7 +75,7 @@ export function cpuFromCloudWatch(readGroups: () => Promise<readonly Group[]>): 
 
 /** Returns the total CPU time in the text of `/proc/PID/stat`, or NaN if the text is empty. */
 export function cpuMsOf(stat: string): number {
-  // utime and stime, counted after the process name, which can contain spaces.
+  // Fields 11 and 12 are utime and stime. Counting starts after the process name, which can contain spaces.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return TICK_MS * (Number(fields[11]) + Number(fields[12]));
 }

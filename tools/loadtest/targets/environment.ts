@@ -1,4 +1,7 @@
-/** An environment as a target, on AWS or in the rehearsal: generators and seeding run on its own instances. */
+/**
+ * The load test target for a deployed environment, on AWS or in the rehearsal (the local emulation of AWS). The load
+ * generators and the account seeding run on the environment's instances.
+ */
 
 import { addNode } from '../../../app/cli/assignments/nodes.ts';
 import { SYNC_SERVICE } from '../../../app/domain/assignments/services.ts';
@@ -17,18 +20,20 @@ import { cpuFromCloudWatch } from './cpu.ts';
 import { RELEASE, retryFor, runScript, ssmProgram } from './ssm-program.ts';
 import { type MeasureCpu, type Needs, type OpenTarget, type RunContext, seed, type Target } from './target.ts';
 
+/** The services whose instances the `deploy` fault replaces. */
 const CLUSTERS = ['webhead', 'keysigner', 'dbwriter', 'tokenserver'];
-/** A placeholder storage node. Token servers only return its URL. */
+/** A placeholder Sync storage node. Token servers return its URL to clients but never connect to it. */
 const STORAGE_NODE = 'https://storage.loadtest.invalid';
 /** Extra time for generators to prepare, finish their requests and check the new accounts. */
 const MARGIN_SECONDS = 600;
-/** Generous: Cassandra takes a few ms. */
+/** The seeding timeout per account. It is generous, because Cassandra needs only a few ms. */
 const SEED_SECONDS_PER_ACCOUNT = 0.05;
 const SEED_SECONDS_PER_ACCOUNT_EXPECTED = 0.002;
 const BOOT_MS_MAX = 300_000;
-/** The deletion is retried for this long after its hour. */
+/** A disposable environment deletes itself every night, and retries the deletion for this many hours. */
 const DELETION_HOURS = 6;
 
+/** `cut` partitions the regions, `lose` takes down the zone or region named in `place`, and `heal` reverts both. */
 type NetworkFault = { readonly command: 'cut' | 'heal' } | { readonly command: 'lose'; readonly place: string };
 
 /** The capabilities and overrides that are specific to a rehearsal. */
@@ -89,7 +94,7 @@ async function openEnvironment(
   await requireAccount({ account: environment.account, region: primary.name });
   const readPrimaryGroups = async () => (await readGroups(environment)).filter(({ region }) => region === primary.name);
   const instances = (await readGroups(environment)).flatMap((group) => group.instances);
-  // Faults never affect a region's first zone.
+  // Prefer an instance in the region's first zone, because `lose-zone` never takes down that zone.
   const instanceOf = (role: string, region = primary) => {
     const own = instances.filter((one) => one.role === role && one.region === region.name);
     const chosen = own.find(({ zone }) => zone === region.zones[0]?.name) ?? own[0];
@@ -158,7 +163,10 @@ async function openEnvironment(
   };
 }
 
-/** The test must survive its own faults: the first zone has the NAT gateway and the mail sink, and the primary region the generators. */
+/**
+ * Chooses the zone or region to take down, sparing the infrastructure that the test needs. The first zone has the NAT
+ * gateway and the mail sink, and the primary region has the load generators.
+ */
 function networkFault(
   fault: Exclude<FaultName, 'deploy'>,
   environment: Environment,
@@ -175,11 +183,11 @@ function networkFault(
   return { command: 'lose', place: place.name };
 }
 
-/** Without a storage node, token servers issue no token. Adding one that exists changes nothing. */
+/** Registers the placeholder storage node, because token servers issue no tokens without a node. Idempotent. */
 async function addStorageNode(environment: Environment, tokenServer: GroupInstance): Promise<void> {
   const host = internalName(environment, 'dbwriter');
   const session = await openPortSession({ ...tokenServer, via: 'token server', host });
-  // Secrets are read from the default region.
+  // `addNode` reads its secrets from the AWS SDK's default region.
   process.env['AWS_REGION'] = tokenServer.region;
   try {
     const options = {

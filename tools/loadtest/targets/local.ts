@@ -1,4 +1,7 @@
-/** Targets whose generators run on this host: a box that the command starts, or a service at a URL. */
+/**
+ * Load test targets for which the load generators run on this host: a temporary box (the single-host deployment), or an
+ * existing service at a URL.
+ */
 
 import { spawn } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -17,10 +20,14 @@ import { type Needs, type Program, type RunContext, seed, type Target } from './
 const STDERR_CHARACTERS_MAX = 2000;
 const START_MS_MAX = 60_000;
 const STOP_MS_MAX = 40_000;
-/** Password hashes a second at scale 1, and the share of the host's cores that they get. */
+/** Password hashes per second at the full load (scale 1). */
 const HASHES_PER_SECOND = 40;
+/** The default scale is chosen so that password hashing uses this fraction of the host's cores. */
 const HASHING_SHARE = 0.1;
-/** One SQLite writer and one process for each other service limit a larger host. */
+/**
+ * The highest default scale. More cores do not help, because a box has one SQLite writer and one process for each other
+ * service.
+ */
 const BOX_SCALE_MAX = 0.2;
 
 const NO_FAULTS = () => 'only the rehearsal and environments on AWS can inject faults';
@@ -30,7 +37,7 @@ export function boxTarget(): Target {
     name: 'box',
     topology: undefined,
     hopVia: 'loopback, without a load balancer',
-    // Seeding then takes seconds.
+    // This many accounts can be seeded within seconds.
     accountsMax: 10_000,
     defaultScale: async () => {
       const hashesPerSecond = (HASHING_SHARE * availableParallelism() * 1000) / (await measureSpeed()).scryptMs;
@@ -66,11 +73,11 @@ export function boxTarget(): Target {
 
 interface UrlOptions {
   readonly mailUrl?: string | undefined;
-  /** Hosts that may get load, besides loopback. */
+  /** Returns whether a host that is not on loopback may receive load. */
   readonly isAllowed: (hostname: string) => boolean;
 }
 
-/** @throws Error for a host that is not allowed, before anything is sent to it */
+/** @throws Error if a host is not allowed. No request is sent to such a host. */
 export function urlTarget(accountsUrl: string, { mailUrl, isAllowed }: UrlOptions): Target {
   const allowedHost = (url: string) => {
     const { hostname } = new URL(url);
@@ -94,7 +101,7 @@ export function urlTarget(accountsUrl: string, { mailUrl, isAllowed }: UrlOption
         context.say('without --mail-url, sign-ups skip their email, which needs a development box');
       return {
         plan: { accountsUrl, tokensUrl, mailUrl, storageHosts },
-        // Each generator signs up its accounts first.
+        // Allow time for each generator to sign up its accounts before the load starts.
         leadSeconds: 8,
         generators: localGenerators(needs, context),
         probes: [],
@@ -124,7 +131,7 @@ function localGenerators({ processes }: Needs, context: RunContext) {
   return Array.from({ length }, () => ({ name: 'this host', run: localProgram('loadtest', context) }));
 }
 
-/** Starts a program of the release that `npm start` would run. */
+/** Spawns a bundled program from the same build that `npm start` uses, and registers a cleanup that stops it. */
 function start(name: string, args: readonly string[], { defer, signal }: RunContext) {
   signal.throwIfAborted();
   const program = join(buildForStart(join(import.meta.dirname, '../../..')).folder, `${name}.js`);
@@ -168,7 +175,7 @@ async function startBox(data: string, context: RunContext) {
     if (word === 'tokens') tokensUrl = new URL(url).origin;
     if (word !== 'ready') continue;
     clearTimeout(timer);
-    // The box logs each request, and would block on a full pipe.
+    // Keep draining stdout: the box logs each request, and would block on a full pipe.
     lines.close();
     child.stdout.resume();
     return { pid: child.pid ?? 0, accountsUrl: url, mailUrl, tokensUrl };

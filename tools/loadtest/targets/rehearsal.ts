@@ -1,4 +1,7 @@
-/** The rehearsal as a target. Its AWS APIs and names exist only in its own namespaces, so the command runs itself again in there. */
+/**
+ * The load test target for a rehearsal, the local emulation of AWS. The emulated APIs and DNS names exist only inside
+ * the rehearsal's Linux namespaces, so the load test command re-executes itself in those namespaces.
+ */
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -41,15 +44,16 @@ export async function rehearsalTarget(): Promise<Target> {
 }
 
 /**
- * Runs this command again as the rehearsal's operator. Signals do not pass `nsenter`, so the inner command stops when its standard input closes.
- * @returns its exit code
+ * Re-executes this command inside the rehearsal, with the operator's environment variables. `nsenter` does not forward
+ * signals, so the inner command is stopped by closing its stdin.
+ * @returns the inner command's exit code.
  */
 export async function rerunInRehearsal(signal: AbortSignal): Promise<number> {
   const { operatorEnvironment } = await readStatus();
   const command = [process.execPath, ...process.execArgv, ...process.argv.slice(1)];
   const child = spawn('nsenter', [...nsenterArguments(readPid()), `--wdns=${process.cwd()}`, ...command], {
     stdio: ['pipe', 'inherit', 'inherit'],
-    // Ctrl-C would kill nsenter before the inner command has cleaned up.
+    // Use a separate process group. Otherwise Ctrl-C would kill nsenter before the inner command has cleaned up.
     detached: true,
     env: { ...sandboxEnvironment(process.env), ...operatorEnvironment, PICL_IDP_REHEARSAL: SHARED_FOLDER },
   });

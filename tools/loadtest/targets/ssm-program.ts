@@ -1,4 +1,6 @@
-/** Runs a program of the release on an instance as a transient systemd unit, and fetches its output through Run Command. */
+/**
+ * Runs a load test program on an EC2 instance as a transient systemd unit, and polls its output with SSM Run Command.
+ */
 
 import { randomBytes } from 'node:crypto';
 import { StringDecoder } from 'node:string_decoder';
@@ -9,10 +11,10 @@ import type { Program, RunContext } from './target.ts';
 
 export const RELEASE = '/opt/picl-idp/release';
 const NODE = '/opt/picl-idp/node/bin/node --disable-warning=ExperimentalWarning';
-/** In base64 this stays below the 24,000 characters that Run Command returns. */
+/** The output to fetch per poll. In base64, it stays below Run Command's limit of 24,000 characters. */
 const CHUNK_BYTES = 17_000;
 const POLL_MS = 4000;
-/** Output stays on the instance, so a failed poll loses nothing. */
+/** How long to retry a failed poll. The output is stored on the instance, so a failed poll loses nothing. */
 const UNREACHABLE_MS_MAX = 120_000;
 
 export interface Instance {
@@ -28,11 +30,14 @@ interface Unit {
   readonly program: string;
   /** systemd properties, such as `User=name`. */
   readonly properties: readonly string[];
-  /** systemd stops the program after this time, even if this command has died. */
+  /** systemd stops the program after this time, even if the load test command has crashed. */
   readonly secondsMax: number;
 }
 
-/** Arguments must be safe in a shell: they are numbers, names of regions and secrets, and base64url. */
+/**
+ * Returns a function that runs the program. Its arguments are not quoted, so they must be shell-safe. Callers pass only
+ * numbers, region names, secret names and base64url text.
+ */
 export function ssmProgram(instance: Instance, unit: Unit, { defer, signal }: RunContext): Program {
   return async (args, onLine) => {
     signal.throwIfAborted();
@@ -43,7 +48,7 @@ export function ssmProgram(instance: Instance, unit: Unit, { defer, signal }: Ru
       ...[`RuntimeMaxSec=${unit.secondsMax}`, 'RemainAfterExit=yes', 'LimitNOFILE=65536'],
       ...[`StandardOutput=file:${out}`, `StandardError=file:${err}`],
     ];
-    // An instance that cannot be reached any more stops the unit by itself.
+    // If this script cannot reach the instance, `RuntimeMaxSec` still stops the unit.
     const stop = `systemctl stop ${name}; systemctl reset-failed ${name}; rm -f ${out} ${err}`;
     const options = properties.map((property) => `--property=${property}`).join(' ');
     const started = runScript(
@@ -51,7 +56,7 @@ export function ssmProgram(instance: Instance, unit: Unit, { defer, signal }: Ru
       `systemd-run --unit=${name} ${options} ${NODE} ${RELEASE}/${unit.program}.js ${args.join(' ')}`,
     );
     defer(async () => {
-      // Run Command keeps no order, so the stop must not be sent while the start is pending.
+      // Run Command does not preserve order, so wait for the start command before sending the stop command.
       await started.catch(() => undefined);
       await runScript(instance, stop).catch(() => undefined);
     });
@@ -64,13 +69,13 @@ function filesOf(unit: string): { out: string; err: string } {
   return { out: `/var/tmp/${unit}.out`, err: `/var/tmp/${unit}.err` };
 }
 
-/** Passes on a unit's output until it has ended. */
+/** Calls `onLine` for each line of a unit's output until the unit exits. */
 async function follow(instance: Instance, name: string, onLine: (line: string) => void, signal: AbortSignal) {
   const { out, err } = filesOf(name);
   const decoder = new StringDecoder();
   let [offset, partial] = [0, ''];
   for (;;) {
-    // The state is read first: if the program had ended by then, its output is complete.
+    // Read the state before the output. If the program had already exited, the output is then known to be complete.
     const script = `systemctl show --property=SubState --value ${name}; tail -c +${offset + 1} ${out} | head -c ${CHUNK_BYTES} | base64 -w0`;
     const [state, encoded = ''] = (await retryFor(() => runScript(instance, script), UNREACHABLE_MS_MAX, signal)).split(
       '\n',
@@ -90,7 +95,10 @@ async function follow(instance: Instance, name: string, onLine: (line: string) =
   }
 }
 
-/** Repeats an attempt until it succeeds. @throws its last error after `msMax` */
+/**
+ * Retries `attempt` until it succeeds.
+ * @throws the last error once `msMax` has elapsed.
+ */
 export async function retryFor<Result>(
   attempt: () => Promise<Result>,
   msMax: number,

@@ -5,7 +5,9 @@ import type { FaultName } from '../faults.ts';
 import type { LoadTestResult } from '../result.ts';
 import type { Evidence } from '../verdict/evidence.ts';
 
-/** Measures for the next `seconds`. A role may appear several times. */
+/**
+ * Measures CPU use over the next `seconds`. Returns one entry per process or instance, so a role (service) may repeat.
+ */
 export type MeasureCpu = (seconds: number, signal: AbortSignal) => Promise<readonly BusyCores[]>;
 
 export interface BusyCores {
@@ -17,7 +19,7 @@ export interface RunContext {
   /** Aborted when the run fails or is interrupted. */
   readonly signal: AbortSignal;
   say(line: string): void;
-  /** Shows a line that later ones replace. */
+  /** Shows a progress line, which the next progress line overwrites. */
   progress(line: string): void;
   /** Registers a cleanup. Cleanups run in reverse order, on success or failure. */
   defer(cleanup: () => Promise<unknown>): void;
@@ -35,26 +37,27 @@ export interface Needs {
 export interface Target {
   readonly name: string;
   readonly topology: Evidence['topology'];
-  /** Describes the hop between a webhead and a keysigner, for example "ALB". */
+  /** Names the route from the public HTTP service to the signing service, for example "ALB". */
   readonly hopVia: string;
-  /** The default number of seeded accounts is limited to this. */
+  /** The maximum number of accounts to seed, unless `--accounts` is given. */
   readonly accountsMax: number;
   defaultScale(): Promise<number>;
-  /** @returns why it cannot inject this fault; undefined if it can */
+  /** Returns the reason why the target does not support this fault, or undefined if the fault is supported. */
   whyCannotInject(fault: FaultName): string | undefined;
   open(needs: Needs, context: RunContext): Promise<OpenTarget>;
 }
 
-/** Runs a program of the release, and passes on each line that it prints. Rejects if the program fails. */
+/** Runs a bundled load test program, and calls `onLine` for each line of its output. Rejects if the program fails. */
 export type Program = (args: readonly string[], onLine: (line: string) => void) => Promise<void>;
 
+/** A target that is set up and ready to receive load. */
 export interface OpenTarget {
   readonly plan: Pick<Plan, 'accountsUrl' | 'tokensUrl' | 'mailUrl' | 'storageHosts' | 'seeded' | 'issuerKey'>;
   /** The time that generators take to start and prepare. */
   readonly leadSeconds: number;
-  /** One for each process. */
+  /** One entry for each load generator process. */
   readonly generators: readonly { readonly name: string; readonly run: Program }[];
-  /** One replication lag probe for each region. They take `--seconds`. */
+  /** One replication lag probe for each region. The caller passes the duration as `--seconds`. */
   readonly probes: readonly Program[];
   readonly instances: LoadTestResult['instances'];
   readonly measureCpu: MeasureCpu;

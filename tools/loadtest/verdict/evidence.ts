@@ -1,4 +1,4 @@
-/** The input and result types for evaluating a finished run against the criteria. */
+/** Types and helpers for evaluating a finished load test against the pass/fail criteria in regions/criteria.ts. */
 
 import type { ScenarioName } from '../../../app/loadtest/plan.ts';
 import type { LagSample as ProbeSample } from '../../../app/loadtest/store/probe.ts';
@@ -10,10 +10,12 @@ import type { LoadTestResult, Verdict } from '../result.ts';
 const SMALL = new Intl.NumberFormat('en-US', { maximumSignificantDigits: 3 });
 const LARGE = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });
 
-/** With `at` in seconds since the start of the run. */
+/** A replication lag sample, with `at` converted to seconds since the start of the run. */
 export type LagSample = Omit<ProbeSample, 'type' | 'arrived'> & { readonly arrived?: boolean };
 
+/** The settings and measurements of a finished run. */
 export interface Evidence {
+  /** The fraction of the full load that was sent. */
   readonly scale: number;
   readonly isSoak: boolean;
   readonly measurements: Measurements;
@@ -22,16 +24,22 @@ export interface Evidence {
   readonly skipped: readonly ScenarioName[];
   readonly seededAccounts: number;
   readonly lag: readonly LagSample[];
-  /** Undefined unless the target is an environment, on AWS or in the rehearsal. */
+  /**
+   * The number of serving regions, and whether a third region has a tie-breaking Cassandra node (a witness). Undefined
+   * unless the target is an environment on real or emulated AWS.
+   */
   readonly topology: { readonly regions: number; readonly hasWitness: boolean } | undefined;
-  /** A string explains why no price is available. */
+  /** The cost estimate, or a string that explains why there is none. */
   readonly cost: NonNullable<LoadTestResult['cost']> | string;
 }
 
 export interface Judgment {
   readonly measured: string | null;
   readonly verdict: Verdict;
-  /** For a pass, how the run fell short of the full criterion, apart from its scale. */
+  /**
+   * The reasons for the verdict. For a pass, these are caveats such as a shortened run. The caller adds the caveat for
+   * a reduced scale.
+   */
   readonly reasons: readonly string[];
 }
 
@@ -43,10 +51,11 @@ export function notMeasurable(reason: string, measured: string | null = null): J
 
 interface Findings {
   readonly measured: string;
-  /** The measurement is invalid if one of them is. */
+  /** The periods that were measured. If any period is invalid, the verdict is `invalid`. */
   readonly periods: readonly Period[];
-  /** False stands for a check that passed. */
+  /** One entry per check: a failure message, or false if the check passed. */
   readonly problems: readonly (string | false)[];
+  /** Caveats to report with a pass. False entries are ignored. */
   readonly limitations?: readonly (string | false)[];
 }
 
@@ -62,7 +71,7 @@ export function slicesOf(periods: readonly Period[]): readonly number[] {
   return periods.flatMap(({ slices }) => slices);
 }
 
-/** Three significant digits, but every digit of a whole number. */
+/** Rounds to three significant digits below 100, and to a whole number otherwise. */
 export function formatNumber(value: number): string {
   return (Math.abs(value) < 100 ? SMALL : LARGE).format(value);
 }

@@ -1,4 +1,7 @@
-/** Judges what happened during injected faults. */
+/**
+ * Evaluates the load test criteria for injected faults: zone loss, region loss, a network partition (`cut`) and a
+ * deploy. Measurements come in fixed time slices, and a period is a series of slices with the same load and faults.
+ */
 
 import { AUDIT_REQUEST } from '../../../app/loadtest/plan.ts';
 import type { Requirement } from '../../../regions/criteria.ts';
@@ -15,17 +18,20 @@ import {
   slicesOf,
 } from './evidence.ts';
 
-/** Without a witness, only these keep working while a region is lost or cut off. See docs/region-failures.md. */
+/**
+ * The requests that must keep working while the other region is unreachable. Sign-ups also work if a third region has a
+ * witness (a tie-breaking Cassandra node). See docs/region-failures.md.
+ */
 const LOCAL_REQUESTS = ['poll', 'certificate', 'login'];
 
-/** The time from a fault to its end, or to the next fault, which could be the cause of later errors. */
+/** The time span attributed to a fault. It ends early if another fault starts, which could cause the later errors. */
 interface FaultWindow {
   readonly fault: InjectedFault;
   readonly periods: readonly Period[];
   readonly seconds: number;
 }
 
-/** Judges each injection of a fault. The worst one counts. */
+/** Evaluates each injection of the named fault, and returns the worst result. */
 function judgeEach(name: FaultName, evidence: Evidence, judge: (window: FaultWindow) => Judgment): Judgment {
   const { faults, measurements } = evidence;
   const { sliceSeconds } = measurements;
@@ -50,7 +56,7 @@ function judgeEach(name: FaultName, evidence: Evidence, judge: (window: FaultWin
   return worst[0] ?? notMeasurable(`it needs --during TIME:${name}`);
 }
 
-/** Seconds from the fault to the end of the last slice with more errors than the criteria allow. */
+/** Returns the seconds from the start of the fault to the end of the last slice whose error rate exceeds the limit. */
 function recoverySeconds({ fault, periods }: FaultWindow, { measurements }: Evidence, requests?: readonly string[]) {
   const last = slicesOf(periods).findLast(
     (slice) => countRequests(measurements.totals([slice]), requests).errorPercent > FAILED_PERCENT_MAX,
@@ -58,7 +64,9 @@ function recoverySeconds({ fault, periods }: FaultWindow, { measurements }: Evid
   return last === undefined ? 0 : Math.max(0, Math.ceil((last + 1) * measurements.sliceSeconds - fault.startsAt));
 }
 
-/** Whether the accounts that signed up during the run still worked after it. */
+/**
+ * Summarizes the final check of the accounts created during the run. An incorrect response counts as a lost account.
+ */
 function audit({ measurements }: Evidence) {
   const { ok, wrong, count } = countRequests(measurements.totals(), [AUDIT_REQUEST]);
   return {

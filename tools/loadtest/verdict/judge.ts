@@ -1,4 +1,4 @@
-/** Gives each criterion its target, measurement and verdict, and the run its own verdict. */
+/** Evaluates a load test against each criterion in regions/criteria.ts, and derives the overall verdict. */
 
 import { CRITERIA, type Criterion } from '../../../regions/criteria.ts';
 import { formatDuration } from '../options.ts';
@@ -10,6 +10,10 @@ import { isLighterLoad, judgeErrors, judgeLag, judgeLatency, judgeRate } from '.
 /** These criteria do not depend on the load. */
 const WITHOUT_LOAD: readonly Criterion['kind'][] = ['accounts', 'cost'];
 
+/**
+ * A run fails if any criterion fails. Otherwise, it is invalid if a load generator fell behind or if no
+ * load-dependent criterion was measured. `scale` is the fraction of the full load that was sent.
+ */
 export function judgeRun(evidence: Evidence): Pick<LoadTestResult, 'verdict' | 'summary' | 'criteria'> {
   const { scale, periods } = evidence;
   const atScale = scale === 1 ? '' : ` at scale ${scale}`;
@@ -34,7 +38,7 @@ export function judgeRun(evidence: Evidence): Pick<LoadTestResult, 'verdict' | '
   return { verdict, summary: `${verdict}${atScale}: ${counts.join(', ')}`, criteria };
 }
 
-/** @returns the target as text, and the judgment */
+/** Returns a description of the criterion's threshold, and the result of evaluating the run against it. */
 function judge(criterion: Criterion, evidence: Evidence): readonly [string, Judgment] {
   switch (criterion.kind) {
     case 'accounts':
@@ -64,7 +68,7 @@ function judge(criterion: Criterion, evidence: Evidence): readonly [string, Judg
       ];
     case 'region-loss':
       return [
-        `logins and certificates go on within ${criterion.recoverySecondsMax} s, and with a witness sign-ups too`,
+        `logins and certificates recover within ${criterion.recoverySecondsMax} s, as do sign-ups if there is a witness`,
         judgeRegionLoss(criterion, evidence),
       ];
     case 'partition':
@@ -95,7 +99,7 @@ function judgeCost({ cost, topology }: Evidence): Judgment {
   if (typeof cost === 'string') return notMeasurable(cost);
   const { dollarsAMonth, budgetDollarsAMonth } = cost;
   const measured = `$${formatNumber(dollarsAMonth)} a month`;
-  if (topology === undefined) return notMeasurable('the price is that of AWS, not of this target', measured);
+  if (topology === undefined) return notMeasurable('the cost estimate applies to AWS, not to this target', measured);
   const problem = dollarsAMonth > budgetDollarsAMonth && `the budget is $${formatNumber(budgetDollarsAMonth)}`;
   return conclude({ measured, periods: [], problems: [problem] });
 }

@@ -1,4 +1,7 @@
-/** Judges rates, latency, errors and replication lag, by the periods at full load without a fault. */
+/**
+ * Evaluates the load test criteria for request rates, latency, errors and replication lag. It uses the periods of the
+ * run that had the full load and no injected fault.
+ */
 
 import { createHistogram, percentileMs, recordMs } from '../../../app/loadtest/histograms.ts';
 import type { ScenarioName, Step } from '../../../app/loadtest/plan.ts';
@@ -15,10 +18,10 @@ import {
   slicesOf,
 } from './evidence.ts';
 
-const NO_FAULT_FREE_PERIOD = 'a fault was in place whenever the full load ran';
+const NO_FAULT_FREE_PERIOD = 'the full load never ran without an injected fault';
 const PERCENTILES = ['p50', 'p95', 'p99'] as const;
 
-/** The scenarios that cause each kind of traffic, and the requests by which it is judged. */
+/** For each kind of traffic, the scenarios that generate it and the requests that are measured. */
 const TRAFFIC: Record<Traffic, { scenarios: readonly ScenarioName[]; requests: readonly string[] }> = {
   'sign-up': { scenarios: ['sign-up'], requests: ['sign-up', 'email', 'verify'] },
   login: { scenarios: ['login'], requests: ['login'] },
@@ -31,7 +34,10 @@ function faultFreePeriods({ periods }: Evidence, ...kinds: readonly Step['kind']
   return periods.filter(({ isFaultFree, step }) => isFaultFree && kinds.includes(step.kind));
 }
 
-/** Whether a mix, the soak or a missing service left some traffic below its criterion's rate at this scale. */
+/**
+ * Returns whether any kind of traffic was planned below its required rate at this scale. The cause can be a custom mix,
+ * the soak profile, or a service that the target lacks.
+ */
 export function isLighterLoad({ periods, scale, skipped }: Evidence): boolean {
   const rates = periods.find(({ step }) => step.kind === 'sustained')?.step.rates ?? {};
   return criteriaOf('rate').some(({ traffic, perSecond }) => {
@@ -49,7 +55,7 @@ export function judgeRate(criterion: Requirement & { kind: 'rate' }, evidence: E
     const seconds = slicesOf(periods).length * measurements.sliceSeconds;
     const totals = measurements.totals(slicesOf(periods));
     const { count, errors, errorPercent } = countRequests(totals, requests);
-    // The later requests of a sign-up are not sign-ups.
+    // Count each sign-up once, without its `email` and `verify` requests.
     const { ok } = countRequests(totals, criterion.traffic === 'sign-up' ? ['sign-up'] : requests);
     const planned = scenarios.reduce((sum, name) => sum + (periods[0]?.step.rates[name] ?? 0), 0);
     return {
@@ -79,7 +85,10 @@ export function judgeRate(criterion: Requirement & { kind: 'rate' }, evidence: E
   });
 }
 
-/** The limits hold for the sustained load. A burst may queue. */
+/**
+ * Latency limits apply only to the sustained load, because requests may queue during a burst. The verdict is `invalid`
+ * instead of `fail` if the generator's start delay could account for every exceeded limit.
+ */
 export function judgeLatency({ limits }: Requirement & { kind: 'latency' }, evidence: Evidence): Judgment {
   const periods = faultFreePeriods(evidence, 'sustained');
   if (periods.length === 0) return notMeasurable(NO_FAULT_FREE_PERIOD);
@@ -111,7 +120,10 @@ export function judgeLatency({ limits }: Requirement & { kind: 'latency' }, evid
     : judgment;
 }
 
-/** Failures count at full load without faults. Wrong responses count whenever they came, even from a late generator. */
+/**
+ * The failure rate is measured at full load without faults. An incorrect (`wrong`) response fails the criterion at any
+ * time, even if the generator was behind schedule.
+ */
 export function judgeErrors({ failedPercentMax }: Requirement & { kind: 'errors' }, evidence: Evidence): Judgment {
   const { measurements } = evidence;
   const periods = faultFreePeriods(evidence, 'sustained', 'burst');
@@ -124,7 +136,7 @@ export function judgeErrors({ failedPercentMax }: Requirement & { kind: 'errors'
   return conclude({ measured, periods, problems: [errorPercent > failedPercentMax && `${errors} requests failed`] });
 }
 
-/** Lag in each direction, at full load without faults. */
+/** Returns the replication lag for each direction between regions, at full load without faults. */
 export function lagByDirection(evidence: Evidence) {
   const slices = new Set(slicesOf(faultFreePeriods(evidence, 'sustained', 'burst')));
   const samples = evidence.lag.filter(({ at }) => slices.has(Math.floor(at / evidence.measurements.sliceSeconds)));
@@ -144,7 +156,7 @@ export function judgeLag(limits: Requirement & { kind: 'lag' }, evidence: Eviden
   const percentiles = ['p50', 'p99', 'p999'] as const;
   const texts = directions.map((lag) => `to ${lag.to} ${percentiles.map((at) => formatNumber(lag[at])).join('/')}`);
   const periods = faultFreePeriods(evidence, 'sustained', 'burst');
-  // A probe writes once a second, and ends with its dbwriter, which a deploy or a scale-in may terminate.
+  // Expect one sample per second. There are fewer if a deploy or a scale-in terminated the probe's instance.
   const seconds = slicesOf(periods).length * evidence.measurements.sliceSeconds;
   const probed = Math.min(...directions.map(({ samples }) => samples));
   return conclude({
