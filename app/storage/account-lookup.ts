@@ -1,4 +1,7 @@
-/** Looks up an account by email address, whichever spelling of the address is given. */
+/**
+ * Looks up an account by email address. An address can have several equivalent forms (spellings), and any of them finds
+ * the account.
+ */
 
 import { normalizeEmail } from '../domain/accounts/email-address.ts';
 import { StoreUnavailable } from './errors.ts';
@@ -7,9 +10,9 @@ import type { AccountReader, Requester } from './ports.ts';
 import type { AccountRecord } from './records.ts';
 
 /**
- * Finds the account for an email address. Accounts keep the key that they were created with, so legacy keys are tried
- * too if the address has several spellings. If two keys have an account, each spelling resolves to its own account,
- * except that a verified account takes precedence over an unverified one.
+ * Finds the account for an email address. An account stays under the lookup key that it was created with, and older
+ * releases derived keys differently, so their (legacy) keys are tried too. If several keys have an account, a verified
+ * account is preferred, and then the account under the given spelling.
  */
 export async function findAccountByAddress(
   reader: Pick<AccountReader, 'accountByEmail'>,
@@ -25,8 +28,8 @@ export async function findAccountByAddress(
       unverified ??= found;
     } catch (error) {
       if (!(error instanceof StoreUnavailable)) throw error;
-      // A miss under one key could not be confirmed, but the account may exist under the next key. Stop at the second
-      // failure, so that an outage does not cost one timeout per key.
+      // This key could not be checked, but the account may exist under the next key. Stop at the second failure, so
+      // that an outage does not cost one timeout per key.
       if (unavailable !== undefined) break;
       unavailable = error;
     }
@@ -44,8 +47,9 @@ function filterByAddress(account: AccountRecord | undefined, { key, email }: { k
 }
 
 /**
- * Finds an existing account before a sign-up. A local read is enough, because a global LWT creates the new account. A
- * miss is confirmed globally only if the address has other spellings, since each spelling has a separate claim.
+ * Finds an existing account before a sign-up. A read in the local region is usually enough, because the global LWT that
+ * creates the account rejects duplicates. That LWT covers only one key, so all regions are read if the email address
+ * also has legacy keys.
  */
 export function accountBeforeSignUp(
   reader: Pick<AccountReader, 'accountByEmail'>,

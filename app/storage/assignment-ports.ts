@@ -1,6 +1,6 @@
 /**
- * Storage ports for storage nodes and the assignment of users to them. Token servers use the reader; dbwriters use the
- * full store.
+ * Storage interfaces for Sync storage nodes and the assignment of users to them. Token servers use the reader;
+ * dbwriters (the only service that writes) use the full store.
  */
 
 import type { KnownUser, UserClaims } from '../domain/assignments/decide-user.ts';
@@ -10,8 +10,8 @@ export interface ServiceUser {
   /** For example `sync-1.5`. */
   readonly service: string;
   /**
-   * The address that the issuer certifies. For our own accounts, this is `UID@HOST` with the host of the accounts
-   * service.
+   * The user's identifier, in the form of an email address, as certified by the identity provider. For our own
+   * accounts, this is `UID@HOST` with the host of the accounts service.
    */
   readonly email: string;
 }
@@ -20,7 +20,7 @@ export interface ServiceUser {
 export interface Assignment extends KnownUser {
   /** The user's numeric id on the node. It is never reused, even after the store is restored from a backup. */
   readonly uid: number;
-  /** The node's address; only valid if `hasNode`. */
+  /** The node's URL; only valid if `hasNode`. */
   readonly node: string;
   /**
    * Version for optimistic locking. Every write changes it, and succeeds only if the caller read the current version.
@@ -76,7 +76,10 @@ export interface UserRename {
   readonly to: string;
 }
 
-/** Operations are atomic unless noted. If callers race with the same version of a user, at most one succeeds. */
+/**
+ * Operations are atomic unless noted. If callers race with the same version of a user (`seen`), at most one succeeds.
+ * The others get `moved`, which means a version conflict.
+ */
 export interface AssignmentStore extends AssignmentReader {
   /** Reads the user with global consistency. */
   confirmedUser(user: ServiceUser, requester: Requester): Promise<FoundUser>;
@@ -137,8 +140,8 @@ export interface AssignmentStore extends AssignmentReader {
   recountNodes(counted: { readonly service: string; readonly node?: string | undefined }): Promise<void>;
 
   /**
-   * Lists the addresses of all users without paging, so use it only on a single-host store. Users without data on any
-   * node may be missing.
+   * Lists the email addresses of all users without paging, so use it only on a single-host store. Users without data on
+   * any node may be missing.
    */
   usersOf(service: string): Promise<readonly string[]>;
   /**

@@ -20,8 +20,9 @@ const LOG_EVERY_MS = 60_000;
 /** How long a call waits for a store that is being opened. */
 const OPEN_TIMEOUT_MS = 2000;
 /**
- * Number of those waits at startup. The driver waits for each Cassandra node that is down, but a replacement worker
- * must listen within 30 s.
+ * How many times startup waits OPEN_TIMEOUT_MS for the store. Opening is slow while Cassandra nodes are down, because
+ * the driver waits for each of them. The total must stay below the 30 s in which a replacement worker has to start
+ * listening.
  */
 const FIRST_WAITS_MAX = 12;
 /** Interval of the background retries after a failed start. */
@@ -84,6 +85,7 @@ export function createLazyStore<Store extends Closable>(
   methods.set('close', close);
   return new Proxy({} as Store, {
     get: (_target, name) => {
+      // With a `then` method, `await` would treat the proxy as a promise.
       if (typeof name !== 'string' || name === 'then') return undefined;
       const known = methods.get(name);
       if (known !== undefined) return known;
@@ -98,9 +100,11 @@ export function createLazyStore<Store extends Closable>(
 }
 
 /**
- * Opens a lazy store now, and resolves when that has succeeded or failed, or after 24 s. Call it before listening: the load balancer's health
- * check does not use the store, so requests would arrive while it still connects. After a failure it retries in the background, so that the
- * first request after an outage need not wait for the connection.
+ * Opens a lazy store immediately. Resolves when opening has succeeded or failed, or after 24 s.
+ * Call this before the server listens. The load balancer's health check does not use the store, so requests would
+ * otherwise arrive while the store is still connecting.
+ * After a failure, opening is retried in the background, so that the first request after an outage does not wait for
+ * the connection.
  */
 export async function openAtStart(store: Pingable, retryIntervalMs = BACKGROUND_RETRY_MS): Promise<void> {
   let refusal: string | undefined = OPENING;
@@ -112,6 +116,10 @@ export async function openAtStart(store: Pingable, retryIntervalMs = BACKGROUND_
   scheduleRetry(refusal);
 }
 
+/**
+ * Resolves to undefined on success. Otherwise resolves to the StoreUnavailable message, or to '' for any other
+ * error.
+ */
 function pingError(store: Pingable): Promise<string | undefined> {
   return store.ping().then(
     () => undefined,

@@ -12,7 +12,7 @@ export interface LiveToken<Token> {
 
 /**
  * Returns the session and its account. Returns undefined if the session is revoked or idle for too long, or if the
- * account is deleted or has a newer generation.
+ * account is deleted or has a newer generation (its password has changed).
  */
 export function liveSession(
   found: TokenWithAccount<SessionRecord> | undefined,

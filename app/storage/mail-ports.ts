@@ -1,4 +1,4 @@
-/** Storage ports for the outgoing email queue. Each region has a separate queue. */
+/** Storage interfaces for the outgoing email queue. Each region has a separate queue. */
 
 import type { Hex } from '../domain/accounts/hex.ts';
 
@@ -18,7 +18,10 @@ export interface QueuedMail extends MailEntry {
   readonly sealed: string;
 }
 
-/** The sign-up confirmation email. It is dropped first, because that cannot cost a user an existing account. */
+/**
+ * The kind of the sign-up confirmation email. A full queue drops these first, because losing one cannot lock a user out
+ * of an existing account.
+ */
 export const CONFIRMATION = 'verify-email';
 
 export interface MailReader {

@@ -1,4 +1,4 @@
-/** Moves a storage node's users and settings to its new URL. Safe to rerun after an interruption. */
+/** Moves a Sync storage node's users and settings to its new URL. Safe to rerun after an interruption. */
 
 import { SYNC_SERVICE } from '../domain/assignments/services.ts';
 import type { AssignmentStore, NodeRecord } from './assignment-ports.ts';
@@ -7,14 +7,14 @@ interface NodeMove {
   readonly to: string;
   /** All previous URLs of the node, most recently used last. */
   readonly addresses: readonly string[];
-  /** @default - unchanged */
+  /** Computes the new capacity from the node's old record. @default - the capacity is unchanged */
   readonly capacityOf?: (before: NodeRecord) => number;
 }
 
 /**
- * Earlier releases added one node per URL. This merges them and keeps the settings of the most recently used. No token
- * server may be running.
- * @returns the stored nodes for these URLs, with the one whose settings apply last.
+ * Earlier releases added a node record for each URL that the node ever had. This function merges those records into one
+ * at the new URL, with the settings of the most recently used record. No token server may be running.
+ * @returns the old records, most recently used last. Empty if nothing had to move.
  * @throws StoreUnavailable
  */
 export async function moveNode(store: AssignmentStore, move: NodeMove): Promise<readonly NodeRecord[]> {
@@ -26,7 +26,7 @@ export async function moveNode(store: AssignmentStore, move: NodeMove): Promise<
   const settings = { node: to, capacity: capacityOf(last), closed: last.closed, down: last.down };
   await store.addNode(SYNC_SERVICE, settings);
   await store.updateNode(SYNC_SERVICE, settings);
-  // Oldest first, so that a repeated run still finds the node whose settings apply.
+  // Remove the oldest record first, so that a rerun after an interruption still finds the most recent settings.
   for (const { node: from } of own.filter(({ node }) => node !== to)) {
     const moved = await store.moveNodeUsers(SYNC_SERVICE, { from, to });
     if (moved !== 'moved') throw new Error(`the users of ${from} cannot be moved to ${to}: one of the nodes is gone`);

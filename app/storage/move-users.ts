@@ -1,8 +1,9 @@
 /**
- * Renames the users of an accounts service to its new host. It uses only stored state, so it is safe to rerun after an
- * interruption.
- * Earlier releases started an empty data set for each host. A user's sets have different bulk keys and cannot be
- * merged, so one stays active and the others are retained under separate addresses.
+ * Renames Sync users after the host name of the accounts service has changed. A user's identifier (`email`) has the
+ * form `UID@HOST`. The move uses only stored state, so it is safe to rerun after an interruption.
+ * Earlier releases started an empty Sync data set for each host name. A user's sets are encrypted with different keys
+ * and cannot be merged. One set therefore stays active, and the others are retained (`kept`) under numbered
+ * identifiers.
  */
 
 import { type AccountUser, keptUser, parseAccountUser } from '../domain/assignments/account-users.ts';
@@ -17,8 +18,8 @@ const REQUESTER = { clientAddress: 'move' };
 export interface DataActivity {
   readonly hasRecords: boolean;
   /**
-   * When a device last wrote the user's data, in any unit; 0 if there are only the records that clients write at
-   * sign-in.
+   * When a device last wrote the user's data. The unit does not matter, because these values are only compared with
+   * each other. It is 0 if the only records are those that clients write at sign-in.
    */
   readonly writtenAt: number;
 }
@@ -29,7 +30,7 @@ interface MoveOptions {
   readonly host: string;
   /** Hosts of other issuers. Users at any other host are assumed to belong to this accounts service. */
   readonly foreignHosts: readonly string[];
-  /** Undefined for a node whose data cannot be read from here. */
+  /** Inspects a user's Sync data. Returns undefined if this process cannot read the storage node's data. */
   readonly activityOf: (user: Pick<Assignment, 'uid' | 'node'>) => DataActivity | undefined;
 }
 
@@ -54,7 +55,10 @@ interface DataSet extends NamedUser {
   readonly activity: DataActivity | undefined;
 }
 
-/** No token server may run meanwhile. @throws StoreUnavailable */
+/**
+ * Renames all users to the current host. No token server may run during the move.
+ * @throws StoreUnavailable
+ */
 export async function moveUsers(options: MoveOptions): Promise<MovedUsers> {
   const { store, host } = options;
   const users = await accountUsers(options);
@@ -79,13 +83,16 @@ async function accountUsers({ store, foreignHosts }: MoveOptions): Promise<reado
   });
 }
 
-/** Brings the data sets of one user up to date with the account. @returns the renames, each to an address that is free by then */
+/**
+ * Applies missed account deletions and password changes to one user's data sets, and chooses the set that stays active.
+ * @returns the renames, ordered so that each target identifier is free when its rename runs.
+ */
 async function prepare(address: string, group: readonly NamedUser[], options: MoveOptions): Promise<UserRename[]> {
   const { store, host, activityOf } = options;
   const account = await store.accountByUid(group[0]?.uid ?? '', REQUESTER);
   const sets: DataSet[] = [];
   for (const user of group) {
-    // Earlier releases applied account events only to the host that they ran under.
+    // Earlier releases applied account events only to the data set of the host name in use at the time.
     if (account === undefined) await store.retireUser(user.email);
     else await store.endOlderCredentials(user.email, { generation: account.generation });
     const { user: assignment } = await store.findUser({ service: SYNC_SERVICE, email: user.email });
@@ -109,7 +116,10 @@ async function prepare(address: string, group: readonly NamedUser[], options: Mo
   return chosen === undefined || chosen.email === address ? renames : [...renames, { from: chosen.email, to: address }];
 }
 
-/** The set that stays in use comes first. */
+/**
+ * Sorts a user's data sets, so that the set to keep active comes first. Each criterion breaks the ties of the previous
+ * one.
+ */
 function ranked(
   sets: readonly DataSet[],
   { account, host }: { readonly account: AccountRecord | undefined; readonly host: string },
@@ -117,7 +127,7 @@ function ranked(
   const newestUid = Math.max(...sets.map(({ assignment }) => assignment.uid));
   const areComparable = sets.every(({ assignment, activity }) => !isLive(assignment) || activity !== undefined);
   const criteria: readonly ((set: DataSet) => number | boolean)[] = [
-    // A user whom the operator retired stays retired.
+    // If the operator retired (permanently blocked) the user, the user must stay retired.
     ({ assignment }) => assignment.generation === RETIRED_GENERATION && assignment.uid === newestUid,
     // A set from before a password reset cannot be decrypted, and the next sign-in would replace it.
     ({ assignment }) => !hasOlderKeys(assignment, account),
@@ -130,7 +140,7 @@ function ranked(
   return sets.toSorted((a, b) => criteria.map((of) => Number(of(b)) - Number(of(a))).find(Boolean) ?? 0);
 }
 
-/** Whether a user has data on a node that no purge will delete. */
+/** Whether the user is assigned to a node and is not retired, so that the data will not be purged. */
 export function isLive({ hasNode, generation }: Assignment): boolean {
   return hasNode && generation !== RETIRED_GENERATION;
 }

@@ -1,4 +1,4 @@
-/** Opens the store that a role's settings select. */
+/** Opens the SQLite or Cassandra store that a service's settings select. */
 
 import type { Log } from '../platform/log.ts';
 import type { AssignmentReader, AssignmentStore } from './assignment-ports.ts';
@@ -54,7 +54,7 @@ export function openAssignmentReader({ settings, now, log }: OpenReaderOptions):
 
 interface OpenStoreOptions extends OpenReaderOptions {
   readonly region: string;
-  /** The host in `UID@HOST`, the address by which services know our accounts. */
+  /** The host in `UID@HOST`, the identifier by which token servers know our accounts. */
   readonly accountsHost: string;
   /** Whether to migrate a SQLite schema first. Otherwise, and always on Cassandra, an outdated schema is an error. */
   readonly migrate: boolean;

@@ -1,4 +1,8 @@
-/** Storage ports for accounts. Every service may use the reader; only dbwriters use the writable store. */
+/**
+ * Storage interfaces for accounts. Every service may use the reader; only the dbwriter service uses the writable store.
+ * "Sealed" means encrypted. An account's generation increases with each new password, which revokes tokens of older
+ * generations.
+ */
 
 import { DEVICES_MAX } from '../domain/accounts/device-limit.ts';
 import type { Hex } from '../domain/accounts/hex.ts';
@@ -18,7 +22,10 @@ import type {
   TokenWithAccount,
 } from './records.ts';
 
-/** The client that caused a read. Cross-region confirmation reads are expensive, so they are limited per client. */
+/**
+ * The client that caused a read. Reads that check other regions are expensive, so they are limited per client IP
+ * address.
+ */
 export interface Requester {
   readonly clientAddress: string;
 }
@@ -51,13 +58,13 @@ export interface AccountReader extends MailReader {
     requester: Requester,
   ): Promise<TokenWithAccount<OneTimeTokenRecord> | undefined>;
   /**
-   * Lists up to {@link DEVICES_MAX} devices whose session is not revoked, oldest first. Callers must compare
-   * generations.
+   * Lists up to {@link DEVICES_MAX} devices whose session is not revoked, oldest first. Callers must skip sessions of
+   * an older generation.
    */
   devicesOf(account: AccountKey): Promise<readonly DeviceWithSession[]>;
   /**
-   * Lists up to {@link SESSIONS_MAX} unrevoked sessions and refresh tokens, newest first. Callers must compare
-   * generations.
+   * Lists up to {@link SESSIONS_MAX} unrevoked sessions and refresh tokens, newest first. Callers must skip those of an
+   * older generation.
    */
   sessionsOf(account: Pick<AccountKey, 'uid'>): Promise<readonly SessionRecord[]>;
   /** Lists a device's queued messages, oldest first. */
@@ -75,7 +82,10 @@ export { DEVICES_MAX };
  */
 export const CREDENTIALS_MAX = DEVICES_MAX + 100;
 
-/** Sessions in an account's list. Above {@link CREDENTIALS_MAX}, because concurrent sign-ins can exceed that until the next one. */
+/**
+ * Maximum sessions listed per account. It exceeds {@link CREDENTIALS_MAX}, because concurrent sign-ins can overshoot
+ * that limit until the next sign-in evicts the excess.
+ */
 export const SESSIONS_MAX = 1000;
 
 /** Maximum queued messages per device. */
@@ -109,7 +119,10 @@ export interface NewPassword {
   readonly verifierVersion: AccountRecord['verifierVersion'];
   readonly authSalt: Hex;
   readonly sealedSecrets: string;
-  /** If undefined, the previous password's spelling is kept as a hint. */
+  /**
+   * The exact form of the email address from which the client derived the password hash. If undefined, the previous
+   * password's spelling is kept as a hint.
+   */
   readonly spelling?: SealedAccountRecord['spelling'];
   readonly spellingGeneration?: SealedAccountRecord['spellingGeneration'];
 }
@@ -145,7 +158,10 @@ export interface AccountStore extends AccountReader, MailStore {
   resealSecrets(account: AccountKey, options: { seen: string; sealedSecrets: string }): Promise<void>;
   /** Stores the email spelling with which the password was verified, if the account still has that generation. */
   rememberSpelling(account: AccountKey, right: { generation: number; spelling: string }): Promise<void>;
-  /** Verification is never undone. `events` are emitted only if the account was not verified before. `unlock` also unlocks it. */
+  /**
+   * Marks the email address as verified, which is never undone. `events` are emitted only if the account was not
+   * verified before. `unlock` also unlocks the account.
+   */
   markVerified(
     account: AccountKey,
     options: { unlock: boolean; events: readonly AccountEvent[] },
@@ -216,7 +232,9 @@ export interface AccountStore extends AccountReader, MailStore {
    * exceed the limit by one.
    */
   addDeviceCommand(command: Omit<DeviceCommandRecord, 'index' | 'givenAt'>): Promise<number | undefined>;
-  /** Records that messages were delivered to a device, and deletes those that it has seen. Idempotent. */
+  /**
+   * Marks the messages with the `given` indexes as delivered, and deletes those that the device has `seen`. Idempotent.
+   */
   acknowledgeDeviceCommands(
     device: Pick<DeviceRecord, 'uid' | 'id'>,
     settled: { readonly given: readonly number[]; readonly seen: readonly number[]; readonly givenAt: number },

@@ -23,7 +23,10 @@ export interface AccountRecord {
   readonly verified: boolean;
   /** Increases whenever the password is set, which revokes older tokens. Mozilla's server calls it `verifierSetAt`. */
   readonly generation: number;
-  /** When kB was last generated: at sign-up or password reset, but not at a password change. */
+  /**
+   * When kB, the key that encrypts Sync data, was last generated: at sign-up or password reset, but not at a password
+   * change.
+   */
   readonly keysChangedAt: number;
   readonly createdAt: number;
   readonly verifierVersion: VerifierVersion;
@@ -66,11 +69,15 @@ export interface SessionRecord {
   /** The scopes of the refresh token; null for a session. */
   readonly scope: string | null;
   /**
-   * Set if the credential was issued without the password: the ids of the holders that it descends from, separated by spaces, with its own
-   * holder last. See `app/domain/oauth/holders.ts`.
+   * Set if the credential was issued from another credential instead of a password. It lists the chain of holders
+   * (signed-in clients) that led to this credential, as space-separated ids. The last id is this credential's holder.
+   * See `app/domain/oauth/holders.ts`.
    */
   readonly lineage?: string | undefined;
-  /** The stored id of the authorization code that it was issued for, or `password-change` for a session that inherited a phone's device. */
+  /**
+   * The stored id of the authorization code that was exchanged for this credential. The value is `password-change` for
+   * a session that took over a phone's device record after a password change.
+   */
   readonly origin?: string | undefined;
   /** When the session was revoked. The row is retained, so that a late write cannot restore the session. */
   readonly deadAt: number | null;
@@ -124,7 +131,7 @@ export interface DeviceRecord {
   readonly pushCallback: string | null;
   readonly pushPublicKey: string | null;
   readonly pushAuthKey: string | null;
-  /** JSON object of newer clients, opaque to us. */
+  /** The commands that the device accepts, as JSON. Only newer clients send it. */
   readonly availableCommands: string | null;
 }
 

@@ -1,15 +1,15 @@
-/** Revokes a user's service credentials when the account is deleted or its password changes. */
+/** Revokes a user's credentials at the token server when the account is deleted or its password changes. */
 
 import { keptUser, thunderbirdUser } from '../domain/assignments/account-users.ts';
 import type { AssignmentStore } from './assignment-ports.ts';
 import type { AccountEvent } from './records.ts';
 
-/** The store operations that revoke credentials, keyed by the user's address. */
+/** The store operations that revoke credentials. They identify a user as `UID@HOST`, in a parameter named `email`. */
 export type CredentialOperations = Pick<AssignmentStore, 'retireUser' | 'endOlderCredentials'>;
 
 /**
- * Extends the operations to all service users of an account (Firefox, Thunderbird and retained data sets), given the
- * Firefox user's address.
+ * Wraps the operations so that they cover a whole account, given its Firefox user. An account has separate token server
+ * users for Firefox, for Thunderbird, and for each data set that was retained after a host name change.
  */
 export function forWholeAccount(operations: CredentialOperations): CredentialOperations {
   const retireWithKeptData = async (user: string) => {

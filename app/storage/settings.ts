@@ -1,4 +1,7 @@
-/** The settings that select and configure a role's store. */
+/**
+ * The settings that select and configure a service's store. `role` is the service's prefix in setting names, such as
+ * `WEBHEAD`.
+ */
 
 import * as z from 'zod';
 import {

@@ -1,11 +1,11 @@
-/** The interface through which operator commands manage Cassandra instances and run node commands on them. */
+/** The interface through which the operator CLI manages the instances of Cassandra nodes and runs commands on them. */
 
 import type { NodeCommandName, NodeParameters, NodeResult } from '../node/commands/table.ts';
 import type { Admission } from '../node/configuration/admit.ts';
 import type { JoinMode } from '../node/configuration/joining.ts';
 import type { PlannedNode } from './cluster-plan.ts';
 
-/** The node's release is older than the command. */
+/** The node runs an older release that does not have the requested command. */
 export class CommandUnknown extends Error {
   override readonly name = 'CommandUnknown';
 }
@@ -21,7 +21,10 @@ export interface NodeInstance {
 export interface ClusterHosts {
   /** Starts the node's instance if it is not running. Does not wait for the node to join. */
   raise(node: PlannedNode): Promise<void>;
-  /** @throws Error explaining why the node has no instance in service. */
+  /**
+   * Returns the node's current instance.
+   * @throws Error explaining why the node has no instance in service.
+   */
   machine(node: PlannedNode): Promise<NodeInstance>;
   /**
    * Drains Cassandra and replaces the instance. The new instance has the current settings and the same volume and
@@ -29,8 +32,8 @@ export interface ClusterHosts {
    */
   renew(node: PlannedNode): Promise<void>;
   /**
-   * Creates the volume that `newVolume` will use, and waits until it is available. The node keeps running on its current volume.
-   * Absent where volumes are local folders.
+   * Creates the node's next volume in advance, and waits until it is available. The node keeps running on its current
+   * volume. Local clusters, whose volumes are folders, do not implement this method.
    */
   prepareVolume?(node: PlannedNode, backup?: string): Promise<void>;
   /**
@@ -44,9 +47,10 @@ export interface ClusterHosts {
    */
   retire(node: PlannedNode): Promise<void>;
   /**
-   * Sets the join mode and starts Cassandra if the volume is empty or restored. Otherwise changes nothing.
+   * Allows Cassandra to start on an empty or restored volume, and sets how the node joins the cluster. Changes nothing
+   * on any other volume.
    * @param mode omit it to only read the volume's state.
-   * @returns `unknown` if the node's release predates admission and starts on any volume.
+   * @returns `unknown` if the node runs an older release, which starts on any volume without this step.
    * @throws Error explaining why the instance does not respond.
    */
   admit(node: PlannedNode, mode?: JoinMode): Promise<Admission | 'unknown'>;

@@ -24,7 +24,7 @@ export interface PlannedNode {
 interface PlannedDataCentre {
   /** The region's name. */
   readonly name: string;
-  /** `claims` marks a witness, which stores only claims and breaks ties between the other regions. */
+  /** `claims` marks a witness: a tie-breaker data center that stores only the globally unique rows (claims). */
   readonly holds: 'everything' | 'claims';
   readonly replicationFactor: number;
 }

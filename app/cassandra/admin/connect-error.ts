@@ -9,7 +9,7 @@ export class LoginRefused extends Error {
   override readonly name = 'LoginRefused';
 }
 
-/** A server responded, but TLS or authentication is broken. Unlike a timeout, this cannot be a reachability problem. */
+/** The cluster is reachable, but TLS or authentication failed. `what` describes the problem, and `remedy` the fix. */
 export class RingAtFault extends StoreUnavailable {
   readonly what: string;
   readonly remedy: string;

@@ -38,7 +38,10 @@ export type OpenCqlSession = (contact: CqlContact, login: RingLogin) => Promise<
 
 const CONNECT_MS_MAX = 5000;
 const READ_MS_MAX = 15_000;
-/** The driver does not wait for schema agreement: callers that need it use `awaitAgreement`, which names the nodes that lag. */
+/**
+ * Disables the driver's wait for schema agreement. Callers use `awaitAgreement` instead, which reports the nodes that
+ * lag.
+ */
 const AGREEMENT_SECONDS_MAX = 0;
 /** Page size. Larger than any table that operator commands read in full. */
 const ROWS_MAX = 5000;
@@ -79,6 +82,7 @@ export const openCqlSession: OpenCqlSession = async (contact, login) => {
     change: async (cql) => {
       await execute(cql, [], { readTimeout: STATEMENT_TIMEOUT_MS });
     },
+    // Runs an LWT, or a SELECT at SERIAL consistency.
     decide: (cql, parameters) => {
       const isRead = cql.startsWith('SELECT');
       return execute(cql, parameters, {

@@ -1,4 +1,6 @@
-/** Polls until the cluster meets a condition, with a timeout and progress reports. */
+/**
+ * Polls until the Cassandra cluster meets a condition, with a timeout and progress reports. Used by the operator CLI.
+ */
 
 import { explain } from '../../cli/explain.ts';
 

@@ -47,8 +47,8 @@ export async function nodesWithoutTokens(session: Pick<CqlSession, 'read'>): Pro
 }
 
 /**
- * With older images, nodes that started concurrently chose the same tokens. One node then owns them, and the other has
- * no data.
+ * Reports two nodes with the same token. On older AMIs, nodes that started concurrently chose the same tokens. One node
+ * then owns the tokens, and the other has no data.
  */
 function sharedTokens(rows: Awaited<ReturnType<CqlSession['read']>>): readonly LocationError[] {
   const holders = new Map<string, string>();

@@ -27,8 +27,8 @@ export async function readReplication(
 }
 
 /**
- * Returns the regions that currently replicate `picl`. They differ from the plan while a region is being added or
- * removed.
+ * Returns the regions that currently replicate the main keyspace, `picl`. They differ from the configured regions while
+ * a region is being added or removed.
  */
 export async function regionsWithRows(session: Pick<CqlSession, 'read'>): Promise<readonly string[]> {
   const found = await readReplication(session, 'picl');

@@ -15,8 +15,8 @@ export interface Sessions {
   /** @throws LoginRefused, StoreUnavailable */
   asOperator(): Promise<CqlSession>;
   /**
-   * Logs in as the operator, or else as the default superuser. @throws LoginRefused if both are rejected;
-   * StoreUnavailable
+   * Logs in as the operator, or else as the default superuser.
+   * @throws LoginRefused if both are rejected; StoreUnavailable
    */
   asSuperuser(): Promise<CqlSession>;
   /** Whether Cassandra accepts the login's current password. @throws StoreUnavailable */
@@ -47,8 +47,9 @@ export function createSessions({ contact, logins: { operator }, open }: SessionO
     asSuperuser: async () => {
       const session = await asOperator().catch(catchLoginError);
       if (!(session instanceof Error)) return session;
-      // Also try this if the operator login could not be checked. While system_auth uses SimpleStrategy, LOCAL_QUORUM
-      // may be unavailable, but Cassandra looks up the default superuser across the cluster.
+      // Try the default superuser even if Cassandra was unable to check the operator's login. While system_auth uses
+      // SimpleStrategy, that check can lack a LOCAL_QUORUM, whereas the default superuser is looked up across the
+      // cluster.
       const initialSession = await sessionOf(initial).catch(catchLoginError);
       if (!(initialSession instanceof Error)) return initialSession;
       if (!(session instanceof LoginRefused)) throw session;

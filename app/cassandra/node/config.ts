@@ -1,4 +1,7 @@
-/** Settings of a Cassandra node: its fixed data center, rack and address, and its directories, ports and secret. */
+/**
+ * Settings of a Cassandra node (`RING_NODE_*`): its fixed data center, rack and IP address, and its directories, ports
+ * and secret.
+ */
 
 import * as z from 'zod';
 import { tag } from '../../host/boot/config.ts';
@@ -19,9 +22,15 @@ import {
 const SEEDS_MAX = 12;
 
 // The alarms and `ring status` share these three thresholds.
-/** A compaction can need as much free space as it merges, and resizing takes a day. At 90%, a node is unhealthy. */
+/**
+ * Disk usage that triggers a warning. It is well below the 90% at which a node is unhealthy, because a compaction can
+ * need as much free space as it merges, and resizing a volume takes a day.
+ */
 export const VOLUME_PERCENT_MAX = 70;
-/** Renewal takes only minutes, but the warning period must allow for holidays. */
+/**
+ * Days before a certificate expires at which warnings begin. Renewal takes only minutes, but operators may be on
+ * holiday.
+ */
 export const CERTIFICATE_DAYS_MIN = 60;
 /**
  * Maximum full days without a repair. Beyond it, two consecutive rounds have failed, and tombstones expire in three

@@ -27,12 +27,16 @@ const program = new Command('cassandra-node')
   .addCommand(identityCommand(deps))
   .addCommand(keepRoutesCommand(deps))
   .addCommand(configurationCommand(deps))
+  // `admit` allows Cassandra to start on an empty or restored volume.
   .addCommand(admitCommand(deps))
   .addCommand(healthCommand(deps));
 for (const command of createNodeCommands(deps)) program.addCommand(command);
 await program.parseAsync().catch(fail);
 
-/** Runs at boot, after the volume is mounted and before Cassandra starts. */
+/**
+ * The `identity` command sets up the node's network identity (its IP address). It runs at boot, after the volume is
+ * mounted and before Cassandra starts.
+ */
 function identityCommand(deps: IdentityDeps): Command {
   return new Command('identity')
     .description("Attaches the node's network interface and configures its address. Safe to run again.")

@@ -1,4 +1,7 @@
-/** Creates and deletes accounts on Cassandra. Each operation is one LWT on the account's row (its claim). */
+/**
+ * Creates and deletes accounts on Cassandra. Each operation is one global LWT on the account's row, which is keyed by
+ * email address.
+ */
 
 import { StoreUnavailable } from '../errors.ts';
 import type { AccountKey, AccountStore } from '../ports.ts';
@@ -100,6 +103,10 @@ function creationStatement(
     : { cql: STATEMENTS.createAccount, values };
 }
 
+/**
+ * After a timeout, `classify` determines from the row whether the LWT was applied (`mine`), can be retried
+ * (`as-seen`) or lost a race (`moved`).
+ */
 function creationLwt(seen: Row | undefined, account: SealedAccountRecord, change: Statement): Lwt {
   const classify = (row: Row | undefined): ChangeState => {
     if (row?.['uid'] === account.uid || hasEnded(row, account.uid)) return 'mine';
@@ -171,6 +178,7 @@ function deletionLwt(seen: Row, { account, deadAt, onlyUnverified }: Deletion, e
   };
   const classify = (row: Row | undefined): ChangeState => {
     if (hasEnded(row, uid)) return textOf(row, 'ended_by') === endedBy ? 'mine' : 'moved';
+    // Later writes hide whether this deletion was applied.
     if (!isLive(row, uid)) return 'obscured';
     const isUnchanged = numberOf(row, 'generation') === generation && !(onlyUnverified && row['verified'] === true);
     return isUnchanged ? 'as-seen' : 'moved';

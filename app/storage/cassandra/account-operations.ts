@@ -1,4 +1,9 @@
-/** Reads and updates accounts on Cassandra. Each update is one LWT on the account's row (its claim). */
+/**
+ * Reads and updates accounts on Cassandra. Each update is one global LWT on the account's row, which is called its
+ * claim. "Sealed" columns are encrypted.
+ * After a timeout, a `judge` callback determines from the row whether the LWT was applied (`mine`), can be retried
+ * (`as-seen`), lost a race (`moved`) or is hidden by later writes (`obscured`).
+ */
 
 import { StoreUnavailable } from '../errors.ts';
 import type { AccountKey, AccountStore } from '../ports.ts';
@@ -103,7 +108,8 @@ async function setPassword(
       // them.
       if (textOf(row, 'auth_salt') === authSalt) return 'mine';
       if (numberOf(row, 'generation') === seenGeneration) return 'as-seen';
-      // A later password may have overwritten ours, unless `previous_generation` shows that it replaced an earlier one.
+      // A later password change may have overwritten ours, unless `previous_generation` shows that it replaced a
+      // password older than ours.
       const mayBeOverwritten =
         numberOf(row, 'generation') > generation && numberOf(row, 'previous_generation') >= generation;
       return mayBeOverwritten ? 'obscured' : 'moved';

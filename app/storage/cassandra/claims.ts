@@ -1,4 +1,7 @@
-/** Reads an account's row (its claim): locally first, then globally if the local result is not conclusive. */
+/**
+ * Reads an account's row, which is called a claim because it reserves the email address globally. The local region is
+ * read first. An inconclusive result is confirmed by a cross-region read.
+ */
 
 import type { Hex } from '../../domain/accounts/hex.ts';
 import type { Requester } from '../ports.ts';

@@ -146,6 +146,7 @@ export function createCassandraClient({
       (isOfAllRegions && inFlight.ofAllRegions >= Math.max(1, Math.floor(requestsMax * CROSS_REGION_SHARE)));
     if (isClosed || isFull) throw rejectionError(isClosed, { ...options, report });
     try {
+      // Reads are safe to repeat, but the driver retries only those that are marked idempotent.
       const needsOwnRetry = !isWrite && !isIdempotent;
       return await withTimeout(needsOwnRetry ? sendWithRetry(request) : send(request), requestMsMax);
     } catch (error) {

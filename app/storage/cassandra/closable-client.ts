@@ -8,7 +8,7 @@ import { withTimeout } from '../../platform/bounded-calls.ts';
 
 export interface ClosableClient {
   readonly client: cassandra.Client;
-  /** Connects, and closes the client on failure. @throws the driver's error, or AskTimedOut. */
+  /** Connects, and closes the client on failure. @throws the driver's error, or a timeout error. */
   connect(): Promise<void>;
   /** Closes the client, even if it never connected. Never rejects, and takes at most a few seconds. */
   close(): Promise<void>;

@@ -68,7 +68,7 @@ export const SEALED = {
   sealedEmailCode: text('sealed_email_code'),
   sealedUnlockCode: textOrNull('sealed_unlock_code'),
 };
-/** The email spelling with which the password was verified; empty until it is known. */
+/** The exact form (spelling) of the email address with which the password was verified; empty until it is known. */
 export const SPELLING = { spelling: text('spelling'), spellingGeneration: number('spelling_generation') };
 /** The columns written when a password is set. */
 export const PASSWORD = {
@@ -91,12 +91,14 @@ export function sealedAccountRecord(row: Row): SealedAccountRecord {
   return spelled.spelling === '' ? sealedRecord(row) : { ...sealedRecord(row), ...spelled };
 }
 
-/** Whether a claim belongs to a live account, with the given uid if there is one. */
+/** Whether an account row holds an account that is not deleted. If `uid` is given, it must match too. */
 export function isLive(row: Row | undefined, uid?: Hex): row is Row {
   return row?.['state'] === 'live' && (uid === undefined || row['uid'] === uid);
 }
 
-/** Whether a claim records that the account was deleted or replaced. The claim is authoritative, so `true` is final. */
+/**
+ * Whether an account row records that the account with this uid was deleted or replaced. A result of `true` is final.
+ */
 export function hasEnded(row: Row | undefined, uid: Hex): boolean {
   return row?.['ended_uid'] === uid;
 }

@@ -11,8 +11,8 @@ import { cassandraUnavailable } from './errors.ts';
 import type { Fences } from './fences.ts';
 
 /**
- * Both methods throw StoreUnavailable if a limit is reached or another region does not respond. If there is no other
- * unfenced serving region, the local data is authoritative and is returned instead.
+ * Both methods throw StoreUnavailable if a limit is reached or another region does not respond. They return local data
+ * instead if there is no other region, or if an operator has fenced the other regions (declared them lost).
  */
 export interface Confirmations {
   /** Reads rows in keyspace `picl` at EACH_QUORUM. */
@@ -26,13 +26,13 @@ interface ConfirmationsOptions {
   readonly fences: Pick<Fences, 'isFenced'>;
   /** The local data center. */
   readonly dataCentre: string;
-  /** Confirmations per minute, for each client address. */
+  /** Confirmations per minute, for each client IP address. */
   readonly perAddressMax: number;
   readonly inFlightMax: number;
   readonly now: () => number;
 }
 
-/** Client addresses tracked, with LRU eviction. `inFlightMax` still bounds the total load. */
+/** Client IP addresses tracked, with LRU eviction. `inFlightMax` still bounds the total load. */
 const ADDRESSES_MAX = 10_000;
 
 export function createConfirmations(options: ConfirmationsOptions): Confirmations {
@@ -70,8 +70,8 @@ export function createConfirmations(options: ConfirmationsOptions): Confirmation
       try {
         return await bounded(requester, () => client.read(cql, keys, { confirmed: 'serial' }));
       } catch (error) {
-        // SERIAL is tried even if all other regions are fenced, because a witness can complete the quorum and may have
-        // claims that this region lacks.
+        // SERIAL is tried even if all other serving regions are fenced. The witness (a tie-breaker node in a third
+        // region) can complete the quorum, and may have rows that this region lacks.
         if (!(error instanceof StoreUnavailable) || !isOnlyActiveRegion('picl_claims')) throw error;
         return client.read(cql, keys);
       }

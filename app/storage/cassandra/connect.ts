@@ -1,4 +1,7 @@
-/** Connects a service to Cassandra in its region, validates the schema and settings, and starts polling for fences. */
+/**
+ * Connects a service to Cassandra in its region, validates the schema and settings, and starts polling for fences (an
+ * operator's declaration that a region is lost).
+ */
 
 import { createLogThrottle, type Log } from '../../platform/log.ts';
 import { type CassandraClient, createCassandraClient } from './client.ts';

@@ -54,7 +54,7 @@ const registerDevice: Operation<'registerDevice'> = async (context, device) => {
   const claimed = await claimSession(context, { session, deviceId: device.id, deadline });
   if (claimed.outcome === 'dead') return { outcome: 'dead-session' };
   if (claimed.outcome === 'held') return { outcome: 'session-has-device', deviceId: claimed.deviceId };
-  // A device that is inherited after a password change overwrites its row of the previous generation.
+  // A device that registers again after a password change keeps its id, so this write must be newer than its old row.
   const previous = rows.find((row) => row['id'] === device.id);
   await afterPartialWrite(writeDevice(client, device, numberOf(previous, 'birth_written_at')));
   await afterPartialWrite(setDeviceOfSession(client, session, device.id));

@@ -108,7 +108,7 @@ export async function connectDriver(
             dataCentre !== settings.CASSANDRA_DATA_CENTRE && settings.CASSANDRA_CONTACT_POINTS.includes(address),
         ),
     dataCentres: (keyspace) => {
-      // Not in the driver's types. The driver keeps it up to date.
+      // `strategyOptions` is missing from the driver's types, but the driver keeps it up to date.
       const { [keyspace]: known } = client.metadata.keyspaces as Readonly<
         Record<string, { readonly strategyOptions?: Readonly<Record<string, string>> }>
       >;

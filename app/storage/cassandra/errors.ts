@@ -3,8 +3,9 @@
 import { StoreUnavailable } from '../errors.ts';
 
 /**
- * The text that HTTP responses may show for each kind of failure. It contains no addresses, names or credentials.
- * "Ring" means the Cassandra cluster.
+ * The text that HTTP responses may show for each kind of failure. It contains no addresses, names or credentials. In
+ * these released messages, "ring" means the Cassandra cluster, "authority" the CA, and "right" a permission. A "fenced"
+ * region was declared lost by an operator.
  */
 const PUBLIC_REASONS = {
   unreachable: 'no ring node answers',

@@ -21,8 +21,9 @@ export interface EventFeed {
    */
   prepare(events: readonly AccountEvent[]): () => Promise<void>;
   /**
-   * Runs an LWT on an account, and emits `events` if its outcome is `emittedAs`. The events are written as pending
-   * first. If the writer crashes or the outcome is unknown, feed readers resolve them from the claim.
+   * Runs an LWT on an account, and emits `events` if the LWT has the outcome given as the first argument. The events
+   * are written as pending first. If the writer crashes or the outcome is unknown, feed readers resolve them from the
+   * account's row.
    */
   withEvents<Outcome extends string>(
     emittedAs: NoInfer<Outcome>,
@@ -49,7 +50,10 @@ const WRITER_BYTES = 8;
  */
 const VISIBILITY_DELAY_MS = 15_000;
 
-/** A stalled writer or node can apply a change later than that. After this time, a pending event is dropped. */
+/**
+ * How long an event may stay pending before it is dropped. A stalled writer or node can apply a change after the
+ * visibility delay.
+ */
 const PENDING_TIMEOUT_MS = 120_000;
 
 /** Exceeds the event retention, so one read returns every hour. */
@@ -62,7 +66,7 @@ export function createEventFeed(context: FeedContext): EventFeed {
   const { placed, write, drop } = createEventWriter(context);
 
   /**
-   * Whether to deliver an event now. A pending event is committed or dropped according to the account's claim. If its
+   * Whether to deliver an event now. A pending event is committed or dropped according to the account's row. If its
    * change could still be applied, the event is requeued with a later cursor, so that it does not block the feed.
    */
   const hasHappened = async (row: Row, event: StoredAccountEvent, now: number): Promise<boolean> => {
@@ -123,8 +127,8 @@ export function createEventFeed(context: FeedContext): EventFeed {
 
 interface WriteOptions {
   /**
-   * Marks the event as pending. This email's claim shows whether the change was applied. @default the event is
-   * committed
+   * Marks the event as pending. The account row with this email address shows whether the change was applied.
+   * @default the event is committed
    */
   readonly pendingEmail?: string;
   /** The timestamp of the version that is overwritten. */
@@ -138,7 +142,10 @@ function createEventWriter({ client, region }: FeedContext) {
   let count = 0;
   let hourWritten = Number.NaN;
   return {
-    /** @param firstPlacedAt the time of the original cursor, when requeuing events. */
+    /**
+     * Assigns a cursor to each event.
+     * @param firstPlacedAt the time of the original cursor, when requeuing events.
+     */
     placed: async (events: readonly AccountEvent[], firstPlacedAt?: number): Promise<readonly StoredAccountEvent[]> => {
       const ms = cursorAt(await readClusterTime(client));
       const first = firstPlacedAt === undefined ? [] : [firstPlacedAt];
@@ -203,7 +210,7 @@ async function* rowsAfter(
   }
 }
 
-/** Whether the account's claim shows that the event's change was applied. */
+/** Whether the account's row shows that the event's change was applied. */
 function wasApplied({ kind, uid, details }: AccountEvent, claim: Row | undefined): boolean {
   if (kind === 'delete') return !isLive(claim, uid);
   // If the account was deleted since, a separate event reports that.

@@ -1,4 +1,7 @@
-/** The lease and checkpoint cursor of a feed consumer, stored in one row and updated by compare-and-swap. */
+/**
+ * The lease and checkpoint cursor of a consumer of the account event feed. Both are stored in one row and updated by
+ * compare-and-swap.
+ */
 
 import type { AccountStore } from '../ports.ts';
 import { readRow } from './claims.ts';

@@ -19,8 +19,9 @@ export interface Fence {
 type FenceRow = Readonly<Partial<Record<'region' | 'fenced' | 'at' | 'reason', unknown>>>;
 
 /**
- * Returns the one fence in effect. During a partition, each region may be fenced in the other. If both fences applied,
- * neither region would serve after reconnecting, so the oldest wins. The result is deterministic for the same rows.
+ * Returns the one fence in effect. During a network partition, operators on each side may fence the other side. If both
+ * fences applied, neither region would serve after reconnecting, so the oldest wins. The result is deterministic for
+ * the same rows.
  * @param rows all rows of `picl.fences`.
  * @param serving the serving regions, or empty if unknown. Other regions are ignored, because the fence of a removed
  * region would override all later fences.

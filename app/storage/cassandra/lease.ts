@@ -9,7 +9,7 @@ import type { SchemaSession } from './schema-version.ts';
 
 export interface Lease {
   readonly owner: string;
-  /** Identifies the owner to waiting processes. */
+  /** A display name for the owner, shown by processes that wait for the lock. */
   readonly runner: string;
   /** Time of the last heartbeat, or 0 once the lock is released. */
   readonly at: number;
@@ -22,8 +22,8 @@ type LeaseStep<Row> =
   | { readonly action: 'wait'; readonly row: Row; readonly isNewOwner: boolean };
 
 /**
- * Creates an owner id, and a function that chooses its next step from the row just read. To avoid clock skew, the age
- * of a heartbeat is measured from when this process first saw it.
+ * Creates an owner id for this process, and a function that chooses the next action from the current lock row. To avoid
+ * clock skew, the age of a heartbeat is measured from when this process first saw it.
  */
 export function createLeaseContender(runner: string, now: () => number, silentMsMax: number) {
   const owner = randomUUID();

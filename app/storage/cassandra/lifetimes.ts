@@ -8,15 +8,15 @@ const HOUR = 60 * MINUTE;
 const DAY = 24 * HOUR;
 
 /**
- * TTL of a session and its device, from creation or last use (recorded at most hourly). Readers enforce the shorter
- * idle timeout of sessions without a device. With a shorter TTL, a touch that has not yet seen a new device would cut
- * the session's life short.
+ * TTL of a session and its device, from creation or last use (recorded at most hourly). Sessions without a device have
+ * a shorter idle timeout, which readers enforce. That timeout cannot be a TTL: a writer that has not yet seen a
+ * session's new device would set the short TTL, and the session would expire early.
  */
 export const SESSION_SECONDS = 400 * DAY;
 
 /**
- * TTL of the revocation markers of sessions and devices. The margin over the session TTL covers the longest plausible
- * partition: a row that is touched in a region without the marker still expires before the marker does.
+ * TTL of the revocation markers of sessions and devices. It exceeds the session TTL by the longest plausible network
+ * partition. A session that is renewed in a region without the marker therefore still expires before the marker does.
  */
 export const REVOCATION_SECONDS = 500 * DAY;
 

@@ -19,6 +19,7 @@ export interface Statement {
 export type ChangeState = 'mine' | 'as-seen' | 'moved' | 'obscured';
 
 export interface Lwt {
+  /** `world` uses SERIAL across all regions, and `region` uses LOCAL_SERIAL. */
   readonly scope: 'world' | 'region';
   /** The conditional statement. Its values are fixed up front, so retries are identical. */
   readonly change: Statement;
@@ -27,8 +28,9 @@ export interface Lwt {
   /** Only called when an outcome was unknown, with the row that `readBack` found. */
   readonly classify: (row: Row | undefined) => ChangeState;
   /**
-   * An LWT that rewrites the same values, for changes that must reach other regions. If the coordinator of a
-   * LOCAL_SERIAL write crashes, the next reader or writer completes the write, but only in the local data center.
+   * An LWT that rewrites the same values after a timed-out write turns out to have been applied, so that the change
+   * reaches other regions. If the coordinator of a LOCAL_SERIAL write crashes, the next reader or writer completes the
+   * write, but only in the local data center.
    */
   readonly again?: Statement;
 }

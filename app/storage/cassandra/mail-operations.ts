@@ -72,6 +72,7 @@ export function createMailOperations({ client, region }: Pick<StoreContext, 'cli
       for (;;) {
         const rows = await client.read(STATEMENTS.mailsAfter, { region, minute, after: last, rows_max: limit });
         const found = rows.map(queuedMail).filter(({ sealed }) => sealed !== '');
+        // Only the newest email of each account and kind is sent.
         const isWaiting = await Promise.all(found.map(isNewest));
         waiting.push(...found.filter((_mail, index) => isWaiting[index]));
         last = textOf(rows.at(-1), 'id');
@@ -86,6 +87,7 @@ export function createMailOperations({ client, region }: Pick<StoreContext, 'cli
 
     endMail: async (mail) => {
       pending.leave(mail);
+      // A failure time of 0 clears any recorded failure.
       await Promise.all([empty(mail), noteFailure(mail, 0)]);
     },
   };

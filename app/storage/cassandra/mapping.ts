@@ -82,12 +82,15 @@ export function writes<Stored>(columns: Columns<Stored>): (record: Stored) => Na
   };
 }
 
-/** Like {@link writes}, for a partial record. A missing field leaves its column unchanged. */
+/**
+ * Creates a function that converts a partial record to statement parameters. A missing field leaves its column
+ * unchanged.
+ */
 export function writesPartial<Stored>(columns: Columns<Stored>): (part: Partial<Stored>) => NamedValues {
   return writes(columns as Columns<Partial<Stored>>);
 }
 
-/** Creates a function that extracts the `seen_` parameters for an {@link unchanged} condition from a row. */
+/** Creates a function that extracts from a row the expected values (`seen_` parameters) for an LWT condition. */
 export function readsSeen(columns: ColumnList): (row: Row) => NamedValues {
   const all = namesOf(columns).map((name) => [name, `seen_${name}`] as const);
   return (row) => Object.fromEntries(all.map(([name, seen]) => [seen, row[name]]));

@@ -35,11 +35,13 @@ export interface MigrateOptions extends AgreementOptions {
 }
 
 /**
- * Timeout of one statement. It is far below SILENT_MS_MAX, so that a runner has stopped before its lock is taken over.
+ * Timeout of one statement. It is far below HEARTBEAT_TIMEOUT_MS, so that a runner has stopped before its lock is taken
+ * over.
  */
 export const STATEMENT_TIMEOUT_MS = 30_000;
 /**
- * A runner sends no heartbeat while it waits for a statement and then for schema agreement, which takes up to 210 s.
+ * Time without a heartbeat after which a lock is taken over. A runner sends no heartbeat while it waits for a statement
+ * and then for schema agreement, which takes up to 210 s.
  */
 const HEARTBEAT_TIMEOUT_MS = 300_000;
 const POLL_MS = 1000;

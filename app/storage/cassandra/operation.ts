@@ -13,7 +13,7 @@ import { executeLwt, type Lwt, type LwtOutcome } from './lwt.ts';
 export interface StoreContext {
   readonly client: CassandraClient;
   readonly confirmations: Confirmations;
-  /** The region of the counters and events. */
+  /** The local region. Rate limit counters and events are stored per region. */
   readonly region: string;
   /** ms since the epoch */
   readonly now: () => number;
@@ -67,7 +67,10 @@ export async function afterPartialWrite<Value>(rest: Promise<Value>): Promise<Va
   }
 }
 
-/** Classifies a row by the id of its last change: our change, the change that we read, or a change by another writer. */
+/**
+ * Creates a function that resolves a timed-out LWT from the row's `change_id`: our write was applied (`mine`), the row
+ * is unchanged (`as-seen`), or another writer won (`moved`).
+ */
 export function classifyByChange({ seenId, changeId }: Pick<Swap, 'seenId' | 'changeId'>): Lwt['classify'] {
   return (row) => {
     const id = textOf(row, 'change_id');
@@ -116,8 +119,8 @@ export function pause(): Promise<void> {
 }
 
 /**
- * Returns a requester for operations without a client address. It is keyed by the target's id, so that confirmation
- * reads are limited per account or user.
+ * Returns the rate limit key for cross-region reads in operations that have no client IP address. These reads are
+ * limited per account or user instead.
  */
 export function requesterFor(id: string): Requester {
   return { clientAddress: id };

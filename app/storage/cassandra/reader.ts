@@ -1,6 +1,6 @@
 /**
- * The Cassandra account reader for webheads and dbwriters. A result that would reject a request is first confirmed in
- * all regions.
+ * Reads accounts, tokens and devices from Cassandra. A local result that would cause a request to be rejected is first
+ * confirmed by a read in all regions.
  */
 
 import { createWorkQueue, QueueFull } from '../../platform/work-queue.ts';
@@ -32,7 +32,7 @@ import { cassandraUnavailable } from './errors.ts';
 import { createMailReader } from './mail-operations.ts';
 import { STATEMENTS } from './statements.ts';
 
-/** Concurrent session reads per list. */
+/** Concurrent session reads for one request that lists an account's devices or sessions. */
 const READS_PER_LIST = 16;
 /**
  * Concurrent session reads across all lists. This is a small share of the client's limit, so that large lists do not

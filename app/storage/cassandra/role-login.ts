@@ -39,7 +39,10 @@ interface RoleLoginOptions {
   readonly now?: () => number;
 }
 
-/** Minimum interval between reloads. Every node rejects bad credentials again every few seconds. */
+/**
+ * Minimum interval between reloads. Without it, bad credentials would trigger a reload for every node every few
+ * seconds.
+ */
 const READ_EVERY_MS = 2000;
 const LOG_EVERY_MS = 60_000;
 

@@ -1,6 +1,6 @@
 /**
- * Attaches sessions to devices. Both use plain writes, so an LWT at LOCAL_SERIAL on `session_devices` arbitrates
- * between concurrent writers.
+ * Attaches sessions to devices. Session and device rows use plain writes, which cannot detect races. A writer therefore
+ * first claims the session with an LWT at LOCAL_SERIAL on `session_devices`.
  */
 
 import type { Hex } from '../../domain/accounts/hex.ts';
@@ -149,6 +149,7 @@ function changeAttachment(
       },
     },
     readBack: { cql: STATEMENTS.readAttachment, values: keyOf(session) },
+    // After a timeout: our write was applied (`mine`), can be retried (`as-seen`), or lost a race (`moved`).
     classify: (row) => {
       const by = textOf(row, 'claimed_by');
       if (by === claimedBy) return 'mine';

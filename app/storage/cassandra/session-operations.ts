@@ -1,4 +1,7 @@
-/** Session operations on Cassandra. They use plain writes, which is safe because no write ever clears `dead_at`. */
+/**
+ * Session operations on Cassandra. They use plain writes instead of LWTs, which is safe because no write ever clears
+ * the revocation time, `dead_at`.
+ */
 
 import type { AccountStore } from '../ports.ts';
 import type { SessionRecord } from '../records.ts';

@@ -1,13 +1,14 @@
 /**
- * Finds connections to a Cassandra node that has left the network. The driver does not find those that are in use: each write postpones its
- * heartbeat, and a request whose speculative copy succeeds never counts as a timeout.
+ * Detects dead connections to a Cassandra node that has dropped off the network. The driver detects only idle ones. On
+ * a busy connection, each request postpones the driver's heartbeat. The unanswered requests do not count as timeouts
+ * either, because their speculative retries succeed on another node.
  */
 
 import type cassandra from 'cassandra-driver';
 
 export const SILENCE_CHECK_MS = 1000;
 
-/** Internals of the driver. A test checks that they exist. */
+/** Private fields of the driver's connection class. A test checks that they exist. */
 interface Connection {
   readonly netClient?: { readonly bytesRead: number };
   readonly sendingIdleQuery?: boolean;
@@ -19,8 +20,8 @@ interface Connection {
 type Host = cassandra.Host & { readonly pool: { readonly connections: readonly Connection[] } };
 
 /**
- * Sends a heartbeat on each connection that has requests in flight and has received nothing for `silenceMs`.
- * @returns the check, to be called every `SILENCE_CHECK_MS`
+ * Creates a check that sends a heartbeat on each connection that has requests in flight and has received nothing for
+ * `silenceMs`. Call the check every `SILENCE_CHECK_MS`.
  */
 export function createSilenceCheck(client: Pick<cassandra.Client, 'hosts'>, silenceMs: number): () => void {
   const seen = new WeakMap<Connection, { bytesRead: number | undefined; silentMs: number }>();

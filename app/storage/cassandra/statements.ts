@@ -30,7 +30,7 @@ const { normalizedEmail: _key, uid, generation, ...REST } = { ...ACCOUNT, ...SEA
 /** The columns of a new account. */
 const NEW_ACCOUNT = `state = 'live', ${set({ uid, generation, ...REST })}, verified_by = :verified_by, previous_generation = 0,
   ${emptied(SPELLING)}`;
-/** Records the previous account with this email. */
+/** Records the deletion or replacement of an account: its uid, the id of the change, and the time. */
 const ENDED = 'ended_uid = :ended_uid, ended_by = :ended_by, ended_at = :ended_at';
 const ENDED_ACCOUNT = `state = 'dead', ${set({ uid, generation })}, ${emptied({ ...REST, ...SPELLING })}, verified_by = :verified_by,
   previous_generation = 0, ${ENDED}`;
@@ -51,11 +51,14 @@ const SET_DEVICE = set(['uid', ...DEVICE_OF_SESSION]);
 export const LIMIT_ROW = [...namesOf(LIMIT), 'change_id'];
 const FEED_READER = ['cursor', 'holder', 'held_until', 'change_id'];
 
-/** Leaves room for the rows of destroyed devices, which registrations clean up. */
+/**
+ * Maximum device rows read per account. It exceeds the device limit, because rows of destroyed devices remain until a
+ * registration cleans them up.
+ */
 const DEVICE_ROWS_MAX = 4 * DEVICES_MAX;
 /**
- * Maximum rows read from a session list. Leaves room for revoked sessions that a late touch or a crashed writer left in
- * it.
+ * Maximum rows read from an account's session index. It exceeds the session limit, because a delayed update or a
+ * crashed writer can leave revoked sessions in the index.
  */
 const SESSION_ROWS_MAX = 2 * SESSIONS_MAX;
 
@@ -98,7 +101,7 @@ export const STATEMENTS = {
   forgetDeadAccount: `DELETE FROM picl_claims.accounts WHERE normalized_email = :normalized_email
     IF state = 'dead' AND uid = :seen_uid`,
 
-  // picl.account_emails
+  // picl.account_emails: the uid-to-email index
   readEntry: `SELECT ${ENTRY} FROM picl.account_emails WHERE uid = :uid`,
   firstEntries: `SELECT ${ENTRY} FROM picl.account_emails LIMIT :rows_max`,
   entriesAfter: `SELECT ${ENTRY} FROM picl.account_emails WHERE token(uid) > token(:uid) LIMIT :rows_max`,

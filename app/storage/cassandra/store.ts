@@ -1,6 +1,6 @@
 /**
- * Assembles the Cassandra store for dbwriters. Each operation is a few single-partition reads and writes, with at most
- * one externally visible LWT.
+ * Assembles the Cassandra store for the dbwriter service. Each operation is a few single-partition reads and writes,
+ * with at most one LWT whose effect clients can see.
  */
 
 import { randomUUID } from 'node:crypto';

@@ -1,4 +1,8 @@
-/** One-time token operations on Cassandra. An LWT at LOCAL_SERIAL ensures that a token is used once per region. */
+/**
+ * One-time token operations on Cassandra. An LWT at LOCAL_SERIAL ensures that a token is used once per region.
+ * After a timeout, a `classify` callback determines from the row whether the LWT was applied (`mine`), can be retried
+ * (`as-seen`) or lost a race (`moved`).
+ */
 
 import { liveOneTimeToken } from '../live-tokens.ts';
 import type { AccountReader, AccountStore } from '../ports.ts';
@@ -14,7 +18,7 @@ import { STATEMENTS } from './statements.ts';
 type TokenOperations = Pick<AccountStore, 'createOneTimeToken' | 'takeOneTimeToken' | 'spendTry'>;
 type TokenReader = Pick<AccountReader, 'oneTimeTokenWithAccount'>;
 
-/** The only kind with a limited number of tries. */
+/** The only kind of token that limits the number of guesses (tries) at its code. */
 const FORGOT_TOKEN = 'passwordForgotToken';
 
 export function createTokenOperations(context: StoreContext, reader: TokenReader): TokenOperations {

@@ -13,12 +13,12 @@ import { STATEMENTS } from './statements.ts';
 
 type Writer = Pick<CassandraClient, 'read' | 'write' | 'timestamp'>;
 
-/** Call before the claim is written. The entry has a TTL, so it expires if the account is never created. */
+/** Call before the account row is written. The entry has a TTL, so it expires if the account is never created. */
 export function writePendingEntry(client: Writer, account: AccountKey): Promise<void> {
   return writeEntry(client, account, { seconds: PENDING_ENTRY_SECONDS });
 }
 
-/** Call after the claim is written, and before the change is acknowledged. */
+/** Call after the account row is written, and before the change is acknowledged. */
 export function writePermanentEntry(client: Writer, account: AccountKey): Promise<void> {
   return writeEntry(client, account, { seconds: NO_EXPIRY_SECONDS });
 }

@@ -1,4 +1,7 @@
-/** Commands that create, verify, lock and delete accounts. */
+/**
+ * Schemas of the dbwriter commands that create, verify, lock and delete accounts. `proof` is the client's signed Hawk
+ * request. `newer` lists input fields that an older dbwriter does not know.
+ */
 
 import * as z from 'zod';
 import {
@@ -51,7 +54,10 @@ export const accountCommands = {
     newer: ['proof'],
     outcome: z.discriminatedUnion('outcome', [
       outcomeSchema('verified', {}),
-      /** The account is contested, and `proof` is not from one of its sessions. */
+      /**
+       * The account is contested: its sign-up replaced an unverified account that had a different password. Verifying
+       * it requires `proof` from one of its sessions.
+       */
       outcomeSchema('session-required', { email }),
       outcomeSchema('already-verified', {}),
       outcomeSchema('wrong-code', {}),
@@ -77,7 +83,7 @@ export const accountCommands = {
       ...passwordRejections,
     ]),
   },
-  /** Development only: locks an account as many wrong passwords would. */
+  /** Development only: locks an account, as if too many wrong passwords had been tried. */
   lockAccount: {
     input: z.strictObject({ ...passwordInput, request: requestContext }),
     newer: TYPED_EMAIL_FIELDS,

@@ -1,4 +1,7 @@
-/** Commands that token servers use to assign users to storage nodes and to revoke their credentials. */
+/**
+ * Schemas of the dbwriter commands that token servers use to assign users to Sync storage nodes and to revoke their
+ * credentials.
+ */
 
 import * as z from 'zod';
 import { REFUSALS } from '../../domain/assignments/decide-user.ts';
@@ -8,13 +11,13 @@ import { outcomeSchema } from './values.ts';
 export const integerString = z.string().regex(/^\d{1,19}$/);
 export const service = z.string().min(1).max(30);
 export const userEmail = z.string().min(3).max(255);
-/** Hex. */
+/** A hash that identifies the user's Sync encryption key, in hex. */
 export const clientState = z.string().regex(/^(?:[0-9a-f]{2}){0,16}$/);
 export const nodeAddress = z.string().min(1).max(64);
 export const storageUid = z.int().positive().max(9_999_999_999);
 
 export const assignmentCommands = {
-  /** Resolves a user with global consistency: assigns a node, or records newer credentials. */
+  /** Reads a user with global consistency, then assigns a node or records newer credentials as needed. */
   settleUser: {
     input: z.strictObject({
       service,
@@ -43,7 +46,7 @@ export const assignmentCommands = {
   applyAccountEvent: {
     input: z.discriminatedUnion('kind', [
       z.strictObject({ kind: z.literal('delete'), email: userEmail }),
-      /** Revokes credentials below this generation. */
+      /** Revokes credentials below this generation (password version). */
       z.strictObject({ kind: z.literal('password-set'), email: userEmail, generation: z.int().positive() }),
     ]),
     outcome: z.discriminatedUnion('outcome', [outcomeSchema('applied', {})]),

@@ -1,4 +1,4 @@
-/** Commands for rate limits and bans. */
+/** Schemas of the dbwriter commands for rate limits and bans. */
 
 import * as z from 'zod';
 import { email, outcomeSchema } from './values.ts';
@@ -31,7 +31,10 @@ export const limitCommands = {
     }),
     outcome: z.discriminatedUnion('outcome', [
       outcomeSchema('allowed', {}),
-      /** `scope` says what is blocked, so that the caller can cache the block until it expires. */
+      /**
+       * `scope` says whether the IP address, the email address or the pair is blocked, so that the caller can cache the
+       * block until it expires.
+       */
       outcomeSchema('blocked', {
         retryAfterSeconds: z.int().positive(),
         scope: z.enum(['address', 'email', 'address-and-email']),

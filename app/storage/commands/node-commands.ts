@@ -1,4 +1,7 @@
-/** Operator commands for storage nodes, their users, and the purge queue. */
+/**
+ * Schemas of the dbwriter commands with which operators manage Sync storage nodes, their users, and the queue of
+ * obsolete data to purge.
+ */
 
 import * as z from 'zod';
 import { clientState, integerString, nodeAddress, service, storageUid, userEmail } from './assignment-commands.ts';
@@ -80,7 +83,7 @@ export const nodeCommands = {
       outcomeSchema('unassigned', { unassigned: time, next: cursor.optional() }),
     ]),
   },
-  /** Maps an account's email to the address (`UID@HOST`) by which services know it. */
+  /** Maps an account's email address to the identifier (`UID@HOST`) by which token servers know the user. */
   findAccount: {
     input: z.strictObject({ email: userEmail }),
     outcome: z.discriminatedUnion('outcome', [
@@ -123,7 +126,10 @@ export const nodeCommands = {
     input: z.strictObject({ email: userEmail }),
     outcome: z.discriminatedUnion('outcome', [outcomeSchema('retired', {}), unknownUser]),
   },
-  /** Swaps a user's active Sync data set with one that was retained when the server moved. */
+  /**
+   * Swaps a user's active Sync data set with an inactive set, which was retained when the server's host name changed.
+   * `set` is the number of the inactive set.
+   */
   switchUser: {
     input: z.strictObject({ service, email: userEmail, set: z.int().positive() }),
     outcome: z.discriminatedUnion('outcome', [
@@ -134,6 +140,7 @@ export const nodeCommands = {
       unknownUser,
     ]),
   },
+  // Lists the obsolete data that users left on storage nodes before `leftBefore`.
   listLeftData: {
     input: z.strictObject({
       service,
@@ -158,6 +165,7 @@ export const nodeCommands = {
       }),
     ]),
   },
+  // Records that an entry from `listLeftData` has been purged.
   forgetData: {
     input: z.strictObject({ service, uid: storageUid, cursor }),
     outcome: z.discriminatedUnion('outcome', [outcomeSchema('forgotten', {})]),

@@ -1,4 +1,7 @@
-/** Commands for OAuth authorization codes and refresh tokens. */
+/**
+ * Schemas of the dbwriter commands for OAuth authorization codes and refresh tokens. `proof` is the client's signed
+ * Hawk request. `newer` lists input fields that an older dbwriter does not know.
+ */
 
 import * as z from 'zod';
 import { codeGrant } from '../../domain/oauth/authorization-code.ts';
@@ -14,7 +17,10 @@ export const oauthCommands = {
       outcomeSchema('invalid-token', {}),
     ]),
   },
-  /** Redeems an authorization code. An attempt with a wrong client or verifier leaves the code usable. A second redemption revokes what the first one issued. */
+  /**
+   * Redeems an authorization code. An attempt with a wrong client or PKCE verifier leaves the code usable. A second
+   * redemption revokes the tokens that the first redemption issued.
+   */
   redeemAuthorizationCode: {
     input: z.strictObject({
       code: token,
@@ -55,7 +61,9 @@ export const oauthCommands = {
     input: z.strictObject({ token, request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [outcomeSchema('destroyed', {}), outcomeSchema('unknown-token', {})]),
   },
-  /** Signs out the holder of a session or refresh token of the same account, by its stored id. */
+  /**
+   * Signs out the client that holds the session or refresh token `storedId`, which must belong to the caller's account.
+   */
   endSession: {
     input: z.strictObject({ proof: hawkProof, storedId: hexBytes(32), request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [

@@ -1,4 +1,7 @@
-/** Commands that change or reset a password. */
+/**
+ * Schemas of the dbwriter commands that change or reset a password. `proof` is the client's signed Hawk request.
+ * `newer` lists input fields that an older dbwriter does not know.
+ */
 
 import * as z from 'zod';
 import {
@@ -33,13 +36,16 @@ export const passwordCommands = {
       ...passwordRejections,
     ]),
   },
-  /** Sets a new password and keeps kB. Revokes all of the account's tokens, and notifies the user by email. */
+  /**
+   * Sets a new password and keeps kB, the key that encrypts Sync data. Revokes all of the account's tokens, and
+   * notifies the user by email.
+   */
   finishPasswordChange: {
     input: z.strictObject({
       proof: hawkProof,
       password: stretchedPassword,
       wrapKb: hexBytes(32),
-      /** The session that the new one replaces. On a phone, the new session inherits its device. */
+      /** The session to replace. On a phone, the new session inherits the old session's device record. */
       sessionTokenId: hexBytes(32).optional(),
       wantsSession: z.boolean(),
       wantsKeys: z.boolean(),
@@ -94,7 +100,10 @@ export const passwordCommands = {
     newer: TYPED_EMAIL_FIELDS,
     outcome: z.discriminatedUnion('outcome', [passwordSet, outcomeSchema('invalid-token', {})]),
   },
-  /** Returns the key bundle once. The token of an unverified account stays valid. */
+  /**
+   * Returns the key bundle and consumes the token. If the account is unverified, no keys are returned and the token
+   * stays valid.
+   */
   fetchKeys: {
     input: z.strictObject({ proof: hawkProof, request: requestContext }),
     outcome: z.discriminatedUnion('outcome', [

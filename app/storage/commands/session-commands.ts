@@ -1,4 +1,7 @@
-/** Commands for sessions and devices. */
+/**
+ * Schemas of the dbwriter commands for sessions and devices. `proof` is the client's signed Hawk request. `newer` lists
+ * input fields that an older dbwriter does not know.
+ */
 
 import * as z from 'zod';
 import { DEVICE_COMMANDS_MAX } from '../ports.ts';
@@ -14,7 +17,10 @@ import {
   TYPED_EMAIL_FIELDS,
 } from './values.ts';
 
-/** Maximum payload size. It fits a close-tabs command with 1,000 URLs, after encryption has added a third. */
+/**
+ * Maximum payload size. It fits a close-tabs command with 1,000 URLs, which grows by a third when it is encrypted and
+ * encoded.
+ */
 export const DEVICE_COMMAND_CHARACTERS_MAX = 131_072;
 
 export const sessionCommands = {
@@ -100,6 +106,7 @@ export const sessionCommands = {
             sender: hexBytes(16).nullable(),
           }),
         ),
+        // False if more messages are waiting.
         areAll: z.boolean(),
       }),
       outcomeSchema('invalid-token', {}),

@@ -1,4 +1,7 @@
-/** Commands for an account's Firefox Sync data on our own storage service. */
+/**
+ * Schemas of the dbwriter commands for an account's Firefox Sync data on our own storage service. `proof` is the
+ * client's signed Hawk request. `newer` lists input fields that an older dbwriter does not know.
+ */
 
 import * as z from 'zod';
 import { userKeyed } from '../../platform/user-keyed.ts';

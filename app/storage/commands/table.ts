@@ -1,6 +1,8 @@
-/** Command tables: every command that a dbwriter accepts, with its input and outcome schemas. */
+/**
+ * Lists every command of the dbwriter, the only service that writes to the store, with its input and outcome schemas.
+ */
 
-// The dbwriter's routes and the remote writer are generated from these tables.
+// The dbwriter's HTTP routes and its client are both generated from these tables.
 
 import type * as z from 'zod';
 import { accountCommands } from './account-commands.ts';
@@ -28,7 +30,7 @@ export type WriterOf<Table extends CommandTable> = {
   readonly [Name in keyof Table]: (input: z.infer<Table[Name]['input']>) => Promise<z.infer<Table[Name]['outcome']>>;
 };
 
-/** Commands for webheads. */
+/** Commands for webheads, which serve the public API. */
 export const COMMANDS = {
   ...accountCommands,
   ...passwordCommands,

@@ -1,4 +1,4 @@
-/** Schemas that the inputs of several commands share. */
+/** Schemas that several dbwriter commands share. */
 
 import * as z from 'zod';
 
@@ -14,9 +14,12 @@ export const hexBytes = (bytes: number) =>
 export const uid = hexBytes(16);
 export const token = hexBytes(32);
 export const email = z.string().min(3).max(255);
-/** The email address as the user typed it. The client derived authPW from this spelling. */
+/**
+ * The email address exactly as the user typed it (its spelling). The client derived its password hash, authPW, from
+ * this spelling.
+ */
 export const typedEmail = email.optional();
-/** Input fields that older dbwriters reject. The remote writer retries without them. */
+/** Input fields that older dbwriters reject. The dbwriter client retries without them. */
 export const TYPED_EMAIL_FIELDS = ['typedEmail'] as const;
 /** Whole seconds since the epoch. */
 const seconds = z.int().nonnegative();
@@ -32,7 +35,7 @@ export const stretchedPassword = z.strictObject({
 });
 export type StretchedPassword = z.infer<typeof stretchedPassword>;
 
-/** The input fields of a command that checks a password. Use together with `newer: TYPED`. */
+/** The input fields of a command that checks a password. Use together with `newer: TYPED_EMAIL_FIELDS`. */
 export const passwordInput = { uid, email, typedEmail, password: stretchedPassword } as const;
 
 /**
@@ -97,8 +100,9 @@ const tooManyGuesses = outcomeSchema('too-many-guesses', { retryAfterSeconds: z.
 const passwordMoved = outcomeSchema('password-moved', { authSalt: hexBytes(32), verifierVersion });
 
 /**
- * The password is wrong, or was derived from another spelling of the email. `spelling` is the one to try next, or null.
- * It is returned only if the input had `typedEmail`, because older webheads do not know the field.
+ * The password is wrong, or its hash was derived from another spelling of the email address. `spelling` is the spelling
+ * to try next, or null. It is returned only if the input had `typedEmail`, because older webheads do not know the
+ * field.
  */
 const wrongPassword = outcomeSchema('wrong-password', { spelling: email.nullable().optional() });
 

@@ -1,6 +1,6 @@
 /**
- * Journal entries: account changes that a Cassandra restore must not undo, stored outside Cassandra. They contain uids
- * but no email addresses.
+ * The entry format of the journal, which records account changes that a Cassandra restore must not undo. The journal is
+ * stored outside Cassandra. Entries contain uids but no email addresses.
  */
 
 import * as z from 'zod';

@@ -1,4 +1,7 @@
-/** Opens a region's journal, in a file or in CloudWatch Logs. */
+/**
+ * Opens a region's journal: the log of account changes that a Cassandra restore must not undo. It is stored in a file
+ * or in CloudWatch Logs.
+ */
 
 import { existsSync } from 'node:fs';
 import { appendFile, open } from 'node:fs/promises';
@@ -12,7 +15,7 @@ export interface Journal {
   read(since: number): AsyncIterable<JournalEntry>;
 }
 
-/** The name of the feed consumer that writes the journal. */
+/** The name under which the journal writer consumes the account event feed. */
 export const JOURNAL_READER = 'journal';
 const FILE = 'file:';
 

@@ -1,13 +1,13 @@
 /**
- * A CloudWatch Logs backend for the journal. Permission to append to a log group does not allow changing or deleting
- * its events.
+ * A CloudWatch Logs backend for the journal (the account changes that a restore must not undo). Permission to append to
+ * a log group does not allow changing or deleting its events.
  */
 
 import type { LineLog } from './entries.ts';
 
 /** The only log stream that the dbwriter's IAM role may write to. */
 const STREAM = 'entries';
-/** Must be shorter than the feed lease. */
+/** Timeout of a write. It must be shorter than the writer's lease on the account event feed. */
 const WRITE_TIMEOUT_MS = 10_000;
 const PAGE_TIMEOUT_MS = 120_000;
 

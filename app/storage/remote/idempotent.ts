@@ -1,20 +1,26 @@
-/** The commands that a dbwriter may receive twice, also concurrently, with the same effect and the same outcome. */
+/**
+ * Identifies the dbwriter commands that are safe to retry. Running such a command twice, even concurrently, has the
+ * same effect and outcome as running it once.
+ */
 
 import type { ASSIGNMENT_COMMANDS, CommandInput, CommandName } from '../commands/table.ts';
 
 /**
- * Only webheads check Hawk nonces, so a client's proof is still valid in a repeated command.
- *
- * Every other command is sent at most once. A repeat would count a wrong password or a limited request twice (`login`, most actions of
- * `checkLimit`), find its one-time token or code used (`fetchKeys`, `resetAccount`; a second `redeemAuthorizationCode` even revokes the first),
- * send an email or a message twice, create a second token, or report a success as a failure (`createAccount`, `destroySession`).
+ * A retried command passes authentication again, because dbwriters do not check the nonce of the client's Hawk
+ * signature. Only webheads do.
+ * Commands that are not listed here are sent at most once, because a retry could:
+ * - count a wrong password or a rate-limited request twice (`login`, most actions of `checkLimit`);
+ * - fail on a one-time token that the first attempt consumed (`fetchKeys`, `resetAccount`);
+ * - revoke the tokens that the first attempt issued (`redeemAuthorizationCode`);
+ * - send an email or a device message twice, or create a second token;
+ * - report a success as a failure (`createAccount`, `destroySession`).
  */
 const IDEMPOTENT_COMMANDS: ReadonlySet<string> = new Set<CommandName | keyof typeof ASSIGNMENT_COMMANDS>([
   // Overwrites the time of last use.
   'touchSession',
   // Only reads.
   'measureSyncData',
-  // A conditional write, as for two devices that sign in at once: the loser returns the winner's assignment.
+  // Assigns a storage node with a conditional write. If two calls race, both return the winner's assignment.
   'settleUser',
   // Events are delivered at least once anyway.
   'applyAccountEvent',

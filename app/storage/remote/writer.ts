@@ -1,4 +1,7 @@
-/** The dbwriter client, with which other services send commands and receive their outcomes. */
+/**
+ * The client of the dbwriter, the only service that writes to the store. Other services use it to send commands and
+ * receive their outcomes.
+ */
 
 import { NeighbourUnavailable, type ServiceCaller, type ServiceResponse } from '../../platform/service-call/caller.ts';
 import type { CommandTable, WriterOf } from '../commands/table.ts';
@@ -23,6 +26,7 @@ export function createRemoteWriter<const Table extends CommandTable>(
     const { newer = [] } = table[name] ?? {};
     if (!isUnknownFieldError(response) || !newer.some((field) => field in input))
       return outcomeOf(table, name, response);
+    // The dbwriter runs an older release, so retry without the fields that it does not know.
     const known = Object.entries(input).filter(([field]) => !newer.includes(field));
     return outcomeOf(table, name, await call(name, Object.fromEntries(known)));
   };

@@ -1,4 +1,7 @@
-/** Creates, updates and deletes accounts in a SQL store. */
+/**
+ * Creates, updates and deletes accounts in a SQL store. "Sealed" columns are encrypted, and `deadAt` marks a deleted or
+ * revoked row.
+ */
 
 import type { Transaction } from 'kysely';
 import type { AccountStore } from '../ports.ts';
@@ -60,6 +63,7 @@ export function createAccountOperations(context: SqlStoreContext): AccountOperat
           const account = await findSealedAccount(transaction, 'uid', uid);
           return account === undefined ? 'unknown-account' : 'generation-moved';
         }
+        // A generation is the time at which the password was set.
         await revokeTokens(transaction, { uid, deadAt: password.generation });
         await appendEvents(transaction, context, events);
         return 'set';
@@ -236,7 +240,10 @@ export async function softDeleteAccount(
   return true;
 }
 
-/** The new generation already invalidates older tokens. Setting `deadAt` lets them be pruned. */
+/**
+ * Marks an account's tokens as revoked, and deletes its devices. The password change or deletion has already
+ * invalidated the tokens; setting `deadAt` lets them be pruned.
+ */
 async function revokeTokens(
   transaction: Transaction<Tables>,
   { uid, deadAt }: { uid: string; deadAt: number },

@@ -93,8 +93,9 @@ async function deviceOfSession(transaction: Transaction<Tables>, sessionStoredId
 }
 
 /**
- * @returns whether the session is live. A device on a revoked session would be hidden, but would count toward the limit
- * forever.
+ * Sets the device of a session, unless the session is revoked. A device on a revoked session would be hidden, but would
+ * count toward the device limit forever.
+ * @returns whether the session is live.
  */
 async function pointSessionAt(
   transaction: Transaction<Tables>,

@@ -73,6 +73,10 @@ export async function readEvents(
   }));
 }
 
+/**
+ * Acquires or renews a consumer's lease on the feed, and saves its cursor. Returns undefined if another holder has
+ * the lease.
+ */
 export function takeFeed(
   database: Database,
   { region, reader, turn }: { region: string; reader: string; turn: Parameters<AccountStore['takeFeed']>[1] },

@@ -1,4 +1,7 @@
-/** The email queue in a SQL store: one row per account and kind, deleted once the email is sent. */
+/**
+ * The email queue in a SQL store: one row per account and kind, deleted once the email is sent. `sealed` is the
+ * encrypted content, and is empty if the email will not be retried.
+ */
 
 import { CONFIRMATION, type MailEntry, type MailStore, minuteOf } from '../mail-ports.ts';
 import type { SqlStoreContext } from './dialect/dialect.ts';
@@ -25,7 +28,8 @@ export function createMailOperations({ connection: { database } }: SqlStoreConte
             .where('minute', '>=', minute)
             .where('sealed', '!=', '')
             .limit(1);
-        // Count from the newest, so that the query need not scan dropped emails, which are older than the pending ones.
+        // Find the first email beyond the queue limit. Count from the newest, so that the query need not scan dropped
+        // emails, which are older than the pending ones.
         const oldest = await waitingSince(0).orderBy('minute', 'desc').offset(waitingMax).executeTakeFirst();
         if (oldest === undefined) return undefined;
         const confirmation = await waitingSince(oldest.minute)

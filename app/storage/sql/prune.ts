@@ -11,6 +11,7 @@ import type { Database } from './schema.ts';
 interface Removal {
   readonly region: string;
   readonly options: PruneOptions;
+  /** Maximum rows to remove. */
   readonly rows: number;
 }
 
@@ -111,6 +112,7 @@ async function deleteExpiredSignUps(database: Database, { options, rows }: Remov
     .select('uid')
     .where('verified', '=', 0)
     .where('createdAt', '<', options.now - UNVERIFIED_LIFETIME_MS)
+    // Only accounts whose verification code has a sign-up mark expire. Older releases added no mark.
     .where('sealedEmailCode', 'like', MARKED_CODE_PATTERN)
     .limit(rows)
     .execute();

@@ -112,6 +112,7 @@ function lazily<Value>(make: () => Value): () => Value {
   };
 }
 
+/** In the prepared queries below, '' is a placeholder for a parameter that is bound on each call. */
 function mailQuery(database: Database): CompiledQuery<Pick<MailRow, 'failedAt'>> {
   return database.selectFrom('mails').select('failedAt').where('uid', '=', '').where('kind', '=', '').compile();
 }

@@ -1,4 +1,7 @@
-/** Kysely types for the SQL tables. Columns are named after record fields, so that rows need no mapping. */
+/**
+ * Kysely types for the SQL tables. Columns are named after the fields in `records.ts`, which documents them, so that
+ * rows need no mapping.
+ */
 
 import type { Generated, Kysely } from 'kysely';
 import type { VerifierVersion } from '../../domain/accounts/verifier.ts';
@@ -6,10 +9,10 @@ import type { DeviceCommandRecord, DeviceRecord, LimitRecord, OneTimeTokenRecord
 
 export interface AccountRow {
   uid: string;
-  /** Null for a deleted account. This frees the email, because unique indexes allow multiple nulls in both dialects. */
+  /** Null for a deleted account. This frees the email address, because a unique index allows multiple nulls. */
   normalizedEmail: string | null;
   email: string;
-  /** 0 or 1: neither dialect has a boolean. */
+  /** 0 or 1, because SQLite has no boolean type. */
   verified: number;
   generation: number;
   keysChangedAt: number;
@@ -50,7 +53,7 @@ export interface MailRow {
   uid: string;
   kind: string;
   id: string;
-  /** Empty if the email will not be retried. */
+  /** The encrypted content. Empty if the email will not be retried. */
   sealed: string;
   takenAt: number;
   /** Minutes since the epoch. */

@@ -5,7 +5,10 @@ import type { CqlSession } from '../../../app/cassandra/admin/cql-session.ts';
 import type { Clock } from '../../../app/cassandra/admin/gate.ts';
 import { HINT_WINDOW_MS } from '../../../app/cassandra/node/configuration/description.ts';
 
-/** A heartbeat increments every second and propagates within a few seconds. A busy host may pause for as long again. */
+/**
+ * How long to watch for a heartbeat. A heartbeat increments every second and propagates within a few seconds, and a
+ * busy host may pause for a few more.
+ */
 const LISTEN_MS_MAX = 10_000;
 const POLL_MS = 500;
 /** The hint window: how long peers store writes for a node that is down. */

@@ -9,8 +9,8 @@ import type { Environment } from '../../../regions/schema.ts';
 import { BACKUP_TIME_TAG, type Backup, type Backups } from './target.ts';
 
 /**
- * Skips the witness, whose claims every region also stores. Without `keepsData`, also skips nodes that have no
- * snapshots.
+ * Lists the snapshots by node name. Skips the witness (the tie-breaker node), because every region also stores its
+ * data. If the environment has no scheduled backups (`keepsData` is false), also skips nodes that have no snapshots.
  */
 export async function readBackups(environment: Environment, plan: ClusterPlan): Promise<Backups> {
   const serving = plan.nodes.filter(({ dataCentre }) => servingRegions(plan).includes(dataCentre));
@@ -39,7 +39,10 @@ async function snapshotsOf(
   });
 }
 
-/** The StartTime of a copy is the time of copying, so a tag can give the time of its data. */
+/**
+ * The StartTime of a copied snapshot is the time of copying. Operators can tag the copy with the time of the original,
+ * which is then used instead.
+ */
 function backupOf({ SnapshotId: id = '', StartTime: startedAt, Tags: tags = [] }: Snapshot, region: string): Backup {
   const tagged = tags.find(({ Key: key }) => key === BACKUP_TIME_TAG)?.Value;
   if (tagged === undefined) return { id, at: Number(startedAt) };

@@ -14,13 +14,19 @@ import type { Environment } from '../../../regions/schema.ts';
 
 /** Marks a replaced volume. The value names its former node. */
 const FORMER_TAG = 'picl-idp:former-volume';
-/** On a volume that is not assigned to its node yet. No instance attaches it, and it is not backed up. */
+/**
+ * Marks a volume that was created for a node but is not assigned to it yet. No instance attaches such a volume, and it
+ * is not backed up.
+ */
 const NEXT_TAG = 'picl-idp:next-volume';
 /** How long a new volume may stay unattached while the next instance boots. */
 const MAX_UNATTACHED_MS = 300_000;
-/** EC2 usually creates a volume within seconds, also from a snapshot. */
+/** Timeout for creating a volume. EC2 usually takes seconds, even from a snapshot. */
 const CREATE_MS_MAX = 600_000;
-/** EC2's listings are eventually consistent. A volume that is missing for longer than this does not exist. */
+/**
+ * How long a change may take to appear in EC2's eventually consistent listings. A volume that is missing for longer
+ * does not exist.
+ */
 const UNLISTED_MS_MAX = 60_000;
 const POLL_MS = 1000;
 
@@ -126,7 +132,12 @@ export async function retireNodeVolumes(environment: Environment, node: PlannedN
   });
 }
 
-/** The volumes of all Cassandra nodes in the region, those that the node's instance would attach, and those prepared for it and never used. */
+/**
+ * Lists the region's Cassandra volumes.
+ * - `all`: the volumes of all nodes.
+ * - `own`: the volumes assigned to this node, which its instance would attach.
+ * - `prepared`: the volumes that were created for this node and never used.
+ */
 async function volumesOf(client: EC2Client, { environment, node }: { environment: Environment; node: PlannedNode }) {
   const { DescribeVolumesCommand } = (await import('@aws-sdk/client-ec2')).default;
   const describe = new DescribeVolumesCommand({ Filters: [{ Name: 'tag-key', Values: [NODE_TAG] }] });
@@ -194,7 +205,10 @@ function assignmentTags(environment: Environment, { name, dataCentre }: PlannedN
   ];
 }
 
-/** @param like a volume in the same region from which to copy the remaining tags. */
+/**
+ * Returns the tags of a new volume. Tags that are not specific to a node are copied from `like`, an existing volume in
+ * the same region.
+ */
 function initialTags(
   environment: Environment,
   { node: { name }, like }: { readonly node: PlannedNode; readonly like: Volume | undefined },

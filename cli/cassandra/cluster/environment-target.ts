@@ -1,5 +1,5 @@
 /**
- * Builds the command target for a deployed environment: its cluster plan, Secrets Manager credentials and EC2
+ * Connects the Cassandra commands to a deployed environment: its planned topology, Secrets Manager credentials and EC2
  * instances.
  */
 
@@ -23,6 +23,7 @@ import type { ClusterTarget } from './target.ts';
 
 interface EnvironmentTargetOptions {
   readonly contact: Endpoint | undefined;
+  /** A lost region, in which no AWS service is called. */
   readonly awayFrom?: string;
 }
 

@@ -64,6 +64,7 @@ function* textLines(plan: ClusterPlan, otherRoles: readonly string[]) {
   yield `${plan.name}: the cluster has ${plan.nodes.length} Cassandra nodes, with schema ${MIGRATIONS.map(titleOf).join(', ')}`;
   for (const keyspace of KEYSPACES) yield `  ${keyspace}: ${replicationText(replicationOf(plan, keyspace))}`;
   for (const { name, holds } of plan.dataCentres) {
+    // Skip the witness, a tie-breaker region that serves no clients.
     if (holds === 'claims') continue;
     const { left, needed } = serialMajority(replicationOf(plan, 'picl_claims'), name);
     const consequence = left >= needed ? 'stay available' : 'return 503';

@@ -1,4 +1,4 @@
-/** Checks for schema agreement before a migration. */
+/** Checks that all Cassandra nodes have the same schema version before a migration runs. */
 
 import type { CqlSession } from '../../../app/cassandra/admin/cql-session.ts';
 import { type Clock, ClusterRefused } from '../../../app/cassandra/admin/gate.ts';
@@ -14,8 +14,9 @@ export function rollCommand({ named }: Pick<ClusterTarget, 'named'>): string {
 }
 
 /**
- * Nodes started by an older release may lack a JVM option that extends the schema. They miss every schema change until
- * they restart.
+ * Waits briefly for schema agreement. A lasting disagreement can come from nodes that an older release started without
+ * the JVM option for automatic repair, which extends the schema tables. Those nodes miss every schema change until they
+ * restart.
  * @throws ClusterRefused naming the nodes that disagree.
  */
 export async function requireSchemaAgreement(

@@ -4,9 +4,12 @@ import { connect } from 'node:net';
 import type { Clock } from '../../../app/cassandra/admin/gate.ts';
 import type { Endpoint } from '../../../app/cli/options.ts';
 
-/** Session Manager ends a session after 20 idle minutes by default, and commands send no CQL while instances boot. */
+/**
+ * Interval between keep-alive connections. By default, Session Manager closes a session after 20 idle minutes, and
+ * commands send no CQL while instances boot.
+ */
 const KEEP_ALIVE_MS = 60_000;
-/** Time for the operator to notice the message and to forward the port again. */
+/** How long to wait for the operator to notice the warning and restart the port forward. */
 const REOPEN_MS_MAX = 30 * 60_000;
 const PROBE_MS_MAX = 5000;
 const POLL_MS = 1000;
@@ -21,9 +24,9 @@ interface PortForwardDeps {
 }
 
 /**
- * Connects to the port once a minute, which counts as activity of the session. The timer does not keep the process alive.
- * @returns a function to call before connecting. If the port was open earlier and is closed now, it waits for the port. It never rejects: the connection
- * that follows reports a port that is still closed.
+ * Connects to the port once a minute, so that the SSM session is not idle. The timer does not keep the process alive.
+ * @returns a function to await before each CQL connection. If the port was open earlier and is now closed, the function
+ * waits for it to reopen. The function never rejects: if the port stays closed, the CQL connection reports the error.
  */
 export async function watchPortForward(
   endpoint: Endpoint,
@@ -45,7 +48,7 @@ export async function watchPortForward(
       await clock.sleep(POLL_MS);
       if (await probe()) return;
     }
-    // Retries and cleanup after this failure must not wait again.
+    // The port did not reopen. Reset the flag, so that retries and cleanup do not wait again.
     wasOpen = false;
   };
   await probe();

@@ -1,5 +1,6 @@
 /**
- * Builds the command target for `--ring FILE`. The JSON file describes a local cluster's nodes, secrets and supervisor.
+ * Connects the Cassandra commands to a local cluster. The JSON file of `--ring FILE` describes the cluster's nodes, its
+ * secrets, and the supervisor process that starts the nodes.
  */
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -48,7 +49,7 @@ const ringFile = z.object({
   /** The host in the public URL of the accounts API. */
   accountsHost: z.string().default('localhost'),
   regions: z.array(region).min(1),
-  /** An extra region that can be added and removed. */
+  /** An optional tie-breaker region, which can be added and removed. */
   witness: region.optional(),
 });
 type RingFile = z.infer<typeof ringFile>;
@@ -125,7 +126,7 @@ function supervisedHosts({ supervisor, regions, nodesFolder }: RingFile): Cluste
     raise: async ({ name }) => {
       await act(name, 'start');
     },
-    // A local node is always current, because each start renders its settings from this same source tree.
+    // A local node never has outdated settings, because each start renders them from this source tree.
     machine: async ({ name }) => {
       const { nodes: processes } = supervisorStatus.parse(
         JSON.parse(await callSupervisor(supervisor, 'GET', '/status')),

@@ -26,13 +26,17 @@ export interface ClusterTarget {
   /** Fallback endpoints, for example during a rolling restart. Empty if `contact` is a load balancer. */
   readonly otherContacts: readonly CqlContact[];
   /**
-   * @param at the time of a restored backup, in ms. `before` is then the login of that time, if the secret's history
-   * has it.
+   * Reads a role's credentials.
+   * @param at the time of a restored backup, in ms. The result then includes the credentials of that time as a
+   * fallback, if the secret's version history has them.
    */
   login(role: RingRole, at?: number): Promise<RingLogin>;
   openHosts(): ClusterHosts;
   readBackups(): Promise<Backups>;
-  /** Each region's journal location, in the format that `openJournal` accepts. */
+  /**
+   * The location of each region's journal (the account changes that a restore must not undo), in the format that
+   * `openJournal` accepts.
+   */
   readonly journals: ReadonlyMap<string, string>;
   /** The host part of the account identifiers that token servers use. */
   readonly accountsHost: string;

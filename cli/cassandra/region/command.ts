@@ -1,4 +1,7 @@
-/** Defines the `picl-idp region` commands: `fence` and `unfence`. */
+/**
+ * Defines `picl-idp region fence`, which declares a region lost so that the other regions serve without it, and
+ * `unfence`, which reverses that.
+ */
 
 import { Command, Option } from 'commander';
 import { jsonOption } from '../../../app/cli/options.ts';

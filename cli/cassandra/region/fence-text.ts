@@ -1,4 +1,7 @@
-/** The explanations that `region fence` and `region unfence` print. */
+/**
+ * The explanations that `region fence` and `region unfence` print. Fencing declares a region lost, so that the other
+ * regions serve without it.
+ */
 
 import { type Replication, serialMajority } from '../../../app/cassandra/admin/cluster-plan.ts';
 import { HINTS_HOURS } from '../cluster/alive.ts';
@@ -8,7 +11,7 @@ export interface FenceImpact {
   readonly region: string;
   /** The regions that keep serving. */
   readonly others: readonly string[];
-  /** The actual replication of `picl_claims`. */
+  /** The actual replication of `picl_claims`, the keyspace whose writes need a global quorum. */
   readonly claims: Replication;
 }
 

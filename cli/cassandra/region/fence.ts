@@ -1,4 +1,7 @@
-/** Runs `picl-idp region fence` and `unfence`. A fence is a Cassandra row that services pick up within seconds. */
+/**
+ * Runs `picl-idp region fence` and `unfence`. A fence declares a region lost, so that the other regions serve without
+ * it. It is a Cassandra row that services pick up within seconds.
+ */
 
 import { type ClusterPlan, servingRegions } from '../../../app/cassandra/admin/cluster-plan.ts';
 import { type Consistency, type CqlSession, openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
@@ -41,6 +44,7 @@ interface FenceRow extends Fence {
   readonly writtenAt: number;
 }
 
+/** `already`: no change was needed. `would`: a dry run. */
 type Outcome = 'already' | 'would' | 'done';
 
 /** All fences are rows of one partition, so that services read them in one consistent query. */
@@ -133,7 +137,10 @@ function refuseLastRegion(active: Fence | undefined): void {
   throw new ClusterRefused(`${active.region} is fenced: unfence it first, because one region must keep serving`);
 }
 
-/** Requires a quorum of the region's nodes. Otherwise, every rejection in the other regions would become a 503. */
+/**
+ * Requires a quorum of the region's nodes to be up. After unfencing, other regions query this region before they reject
+ * a request, and would return 503 if it were down.
+ */
 async function requireRegionUp(session: CqlSession, region: string, plan: ClusterPlan): Promise<void> {
   const nodes = plan.nodes.filter(({ dataCentre }) => dataCentre === region);
   const silent = await silentNodes(session, { nodes, clock: systemClock });

@@ -103,8 +103,8 @@ function upgradeCommand(): Command {
 }
 
 /**
- * Defines a command that requires confirmation. @param load imports the implementation lazily, so that `--help` stays
- * fast.
+ * Defines a command that requires confirmation.
+ * @param load imports the implementation lazily, so that `--help` stays fast.
  */
 function operationCommand<Options>(
   name: string,

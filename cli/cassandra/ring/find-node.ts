@@ -1,4 +1,4 @@
-/** Resolves the `--node` option to a planned node. */
+/** Resolves the `--node` option of the `picl-idp ring` commands to a configured Cassandra node. */
 
 import type { ClusterPlan, PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
 import { ClusterRefused } from '../../../app/cassandra/admin/gate.ts';

@@ -1,4 +1,4 @@
-/** Joins an empty node to the cluster. Used when replacing, adding and restoring nodes. */
+/** Joins an empty Cassandra node to the cluster. Used when replacing, adding and restoring nodes. */
 
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
 import { ClusterRefused, waitForCondition } from '../../../app/cassandra/admin/gate.ts';
@@ -31,6 +31,7 @@ export async function joinNode(
     await waitForCondition(
       { what: `${name} with an empty volume`, msMax: INSTANCE_TIMEOUT_MS, clock, onWaiting },
       async () => {
+        // Cassandra does not start on an empty volume until it is admitted with a join mode.
         const state = await hosts.admit(node, mode);
         if (state === 'admitted' || state === 'joining' || (state === 'has-rows' && mayHaveJoined)) return undefined;
         // This is still the old instance, which is terminating.

@@ -1,6 +1,7 @@
 /**
- * The cluster-wide operator lock, which serializes `ring` commands. It is one row, updated with LWTs and kept alive by
- * a heartbeat.
+ * The operator lock, which lets one `picl-idp ring` command at a time change the Cassandra cluster. It is one row,
+ * updated with LWTs and kept alive by a heartbeat. `at` is the time of the last heartbeat, or 0 once the lock is
+ * released.
  */
 
 import type { CqlSession } from '../../../app/cassandra/admin/cql-session.ts';
@@ -62,6 +63,7 @@ const TABLE = `CREATE TABLE IF NOT EXISTS picl_claims.operator_turns (
 const NAME = 'ring';
 
 interface LockRow extends Lease {
+  /** The holder's resume state, or empty. */
   readonly work: string;
 }
 

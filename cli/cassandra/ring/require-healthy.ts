@@ -1,4 +1,4 @@
-/** Health checks that run before a command stops a node or moves its data. */
+/** Health checks that run before a `picl-idp ring` command stops a Cassandra node or moves its data. */
 
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
 import { ClusterRefused } from '../../../app/cassandra/admin/gate.ts';

@@ -1,4 +1,7 @@
-/** The progress codes that `ring` commands store in the lock row, so that an interrupted command can resume. */
+/**
+ * The progress codes that `picl-idp ring` commands store in the operator lock's row, so that an interrupted command can
+ * resume.
+ */
 
 /** `COMMAND:STAGE[:NODE[:BACKUP]]`, or empty if nothing is in progress. Later releases read these values. */
 export type ResumeState =
@@ -12,7 +15,10 @@ export type ResumeState =
   | `roll:restarting:${string}`
   | 'upgrade:sstables';
 
-/** Release 3c2abfa stored sentences. The first match applies. */
+/**
+ * Maps the free-text states that an older release (commit 3c2abfa) stored to the current codes. The patterns quote that
+ * release's wording and must not change. The first match applies.
+ */
 const LEGACY_STATES: readonly (readonly [RegExp, ResumeState])[] = [
   [/^ring add: replicas, and rows that others have now$/, 'add:replicating'],
   [/^ring add: (.+)$/, 'add:joining:$1'],

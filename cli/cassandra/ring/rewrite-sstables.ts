@@ -1,4 +1,7 @@
-/** Runs `cleanup` or `upgradesstables` on a live node, one keyspace at a time. */
+/**
+ * Runs the equivalent of `nodetool cleanup` or `nodetool upgradesstables` on a live Cassandra node, one keyspace at a
+ * time.
+ */
 
 import { KEYSPACES, type PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
 import { waitForCondition } from '../../../app/cassandra/admin/gate.ts';
@@ -16,7 +19,8 @@ export function rewriteSstables(
   const step = command === 'cleanup' ? STEPS.cleanup(node.name) : STEPS.upgradeSstables(node.name);
   return runStep(step, context, async (onWaiting) => {
     const { keyspaces } = await hosts.ask(node, 'status');
-    // An upgrade includes the system keyspaces, which have old SSTables too. They are too small to need cleanup.
+    // An upgrade includes the system keyspaces, which have old SSTables too. A cleanup skips them, because they are
+    // small.
     const rewritten = command === 'cleanup' ? KEYSPACES.filter((name) => keyspaces.includes(name)) : keyspaces;
     for (const keyspace of rewritten) {
       const what = `${keyspace} of ${node.name}`;

@@ -1,4 +1,4 @@
-/** CQL sessions for the `ring` commands, which must be able to connect while some nodes are down. */
+/** CQL sessions for the `picl-idp ring` commands, which must be able to connect while some Cassandra nodes are down. */
 
 import type { PlannedNode } from '../../../app/cassandra/admin/cluster-plan.ts';
 import { type CqlSession, openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
@@ -6,7 +6,10 @@ import type { RingLogin } from '../../../app/cassandra/admin/logins.ts';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { ClusterTarget } from '../cluster/target.ts';
 
-/** Connects to the first contact point that responds. @throws StoreUnavailable from the last one if none does. */
+/**
+ * Connects to the first contact point that responds.
+ * @throws the last contact point's StoreUnavailable error if none responds.
+ */
 export async function openSession({ contact, otherContacts }: ClusterTarget, login: RingLogin): Promise<CqlSession> {
   for (const candidate of [contact, ...otherContacts].slice(0, -1)) {
     try {
@@ -18,7 +21,10 @@ export async function openSession({ contact, otherContacts }: ClusterTarget, log
   return openCqlSession(otherContacts.at(-1) ?? contact, login);
 }
 
-/** Returns an operator session that connects on first use. Some operations need none, or run while the cluster is down. */
+/**
+ * Returns an operator session that connects on first use. Some operations send no CQL, or run while the cluster is
+ * down.
+ */
 export function lazySession(target: ClusterTarget): CqlSession {
   let opening: Promise<CqlSession> | undefined;
   const connect = () => {

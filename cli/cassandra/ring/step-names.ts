@@ -1,9 +1,12 @@
-/** The steps that `ring` commands report. */
+/** The names of the steps that the `picl-idp ring` commands report while they maintain the Cassandra cluster. */
 
 export interface StepName {
-  /** The `step` field of `--json` output. Scripts match it, so it never changes. */
+  /**
+   * The `step` field of `--json` output. It is an opaque identifier that scripts match, so it keeps the wording of
+   * earlier releases.
+   */
   readonly step: string;
-  /** The label in text output. */
+  /** The description of the step, shown in text output. */
   readonly title: string;
 }
 

@@ -1,4 +1,4 @@
-/** Runs the steps of a `ring` command and formats their progress. */
+/** Runs the steps of a `picl-idp ring` (Cassandra maintenance) command and formats their progress. */
 
 import type { ClusterHosts } from '../../../app/cassandra/admin/cluster-hosts.ts';
 import type { ClusterPlan } from '../../../app/cassandra/admin/cluster-plan.ts';

@@ -141,7 +141,9 @@ export async function roleStateOf(session: Pick<CqlSession, 'read'>, name: strin
   return { isSuperuser: row['is_superuser'] === true };
 }
 
-/** Uses a single statement, because Cassandra rejects two password changes within a few seconds. */
+/**
+ * Creates or updates a role in a single statement, because Cassandra rejects two password changes within a few seconds.
+ */
 async function setRole(
   session: CqlSession,
   { logins, role }: { logins: InitDeps['logins']; role: RingRole },

@@ -1,6 +1,6 @@
 /**
- * `cluster init` steps that start the nodes. Each group must have joined, and be seen as up by the earlier nodes,
- * before the next starts.
+ * `cluster init` steps that start the Cassandra nodes in groups. A group starts only after all earlier nodes have
+ * joined and see each other as up.
  */
 
 import { explain } from '../../../cli/explain.ts';
@@ -56,8 +56,8 @@ function startGroupStep(
 }
 
 /**
- * Admits a node with an empty volume, but only to a new cluster. @throws Error if the node does not respond yet;
- * ClusterRefused
+ * Allows a node to start on an empty volume, but only in a new cluster.
+ * @throws Error if the node does not respond yet; ClusterRefused
  */
 async function admit(
   node: PlannedNode,

@@ -28,7 +28,10 @@ export const REPLICATION_MISMATCH_FIX =
 
 type Deps = Pick<InitDeps, 'plan' | 'sessions' | 'clock'>;
 
-/** Runs before any node starts, so that a cluster with data gains no nodes that its replication does not cover. */
+/**
+ * Checks that an existing cluster has the planned replication. This step runs before any node starts, so that no node
+ * is added that the replication settings do not cover.
+ */
 export function replicationUnchangedStep({ plan, sessions }: Deps): Step {
   return {
     name: 'replication as planned, if the ring is there',

@@ -5,7 +5,8 @@ import type { RingNodeConfig } from '../config.ts';
 import type { ManagementClient } from '../management/client.ts';
 
 /**
- * The node that a command targets. For test clusters, the caller is another process and may lack the optional fields.
+ * The node that a command targets. The optional fields may be missing in test clusters, where commands run outside the
+ * node's sidecar.
  */
 export interface RunningNode {
   /** For example `ring-1`. */

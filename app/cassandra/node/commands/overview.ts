@@ -32,7 +32,10 @@ const nodeOverview = z
     storedHintBytes: z.number().nullable(),
     /** Hints dropped since Cassandra started, by the address of the target node. */
     hintsNotKept: counts.nullable(),
-    /** The peers' dropped-hint counts for this node at the start of its last manual repair. Older releases omit it. */
+    /**
+     * For each peer, the number of hints that it had dropped for this node when this node's last manual repair started.
+     * That repair has recovered those writes. Older releases omit this field.
+     */
     hintsMadeUp: counts.nullish(),
     volumeUsedPercent: z.number().nullable(),
     /** Full days until the first of the node's certificates expires. */
@@ -88,7 +91,7 @@ async function readOverview(deps: NodeContext): Promise<NodeOverview> {
     readOrNull('volumeUsedPercent', async () => (await readUsage(directory('data'))).usedPercent),
     readOrNull('certificateDays', async () => readCertificateDays(directory('configuration'), Date.now())),
     readOrNull('repairs', async () => readRepairMetrics(directory('data'), Date.now())),
-    // Test nodes get a fresh configuration at every start.
+    // Only test nodes lack `config`. They get a fresh configuration at every start.
     readOrNull('waitsForRestart', async () => (config === undefined ? [] : settingsOf(await waitsForRestart(config)))),
   ]);
   return {

@@ -1,4 +1,7 @@
-/** Node commands for `ring restore`. Restore progress is stored on each volume, because the cluster may be down. */
+/**
+ * Node commands for `picl-idp ring restore`, which restores Cassandra from EBS snapshots. Progress is stored on each
+ * volume, because the cluster may be down.
+ */
 
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -23,7 +26,10 @@ export const RESTORE_COMMANDS = {
     answer: z.object({
       /** The source snapshot, or null for a volume that was created empty. */
       backup: z.string().nullable(),
-      /** `waits` until the node is admitted, then the join mode. `none` if no restore is in progress. */
+      /**
+       * `waits` until `ring restore` allows the node to start. Then `restore-node` (one node) or `restore-ring` (the
+       * whole cluster). `none` if no restore is in progress.
+       */
       stage: z.enum(['no volume', 'none', 'waits', 'restore-node', 'restore-ring']),
       /** When the node was last a fully joined cluster member, in ms; 0 if never. */
       memberAt: z.number(),
@@ -42,6 +48,7 @@ export const RESTORE_COMMANDS = {
       };
     },
   }),
+  // A restored node starts with a truststore that rejects its peers, so that they cannot read its stale data.
   'restore-meet': nodeCommand({
     description: 'Lets a restored node trust its peers again, once Cassandra has initialized without joining.',
     parameters: NO_PARAMETERS,

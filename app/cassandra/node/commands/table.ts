@@ -10,7 +10,7 @@ import { foldersOf, NO_PARAMETERS, type NodeCommand, nodeCommand, type RunningNo
 import { overview } from './overview.ts';
 import { RESTORE_COMMANDS } from './restore.ts';
 
-/** Never change the meaning of a name: the operator CLI also calls nodes of older and newer releases. */
+/** Never change what an existing command name does: the operator CLI also calls nodes of older and newer releases. */
 export const NODE_COMMANDS = {
   status: nodeCommand({
     description: "Prints Cassandra's view of itself and the cluster as JSON. Exits with 1 if it does not respond.",

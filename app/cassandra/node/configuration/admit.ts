@@ -1,4 +1,7 @@
-/** `cassandra-node admit`: allows Cassandra to start on an empty or restored volume, and sets its join mode. */
+/**
+ * `cassandra-node admit`: allows Cassandra to start on an empty or restored volume, and sets how the node joins the
+ * cluster (its join mode).
+ */
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
@@ -55,7 +58,8 @@ export async function admitNode(config: VolumeConfig, { mode, startCassandra }: 
   const folder = await openVolume(config);
   if (await awaitsRestore(folder)) {
     if (!isRestore(mode)) return 'restored';
-    // `ring restore` has already checked the age of the backup.
+    // Reset the last-seen time, so that the startup check for long downtime passes. `ring restore` has already checked
+    // the age of the backup.
     await markSeen(folder, Date.now());
     await admitRestored(folder, mode);
     await startCassandra();

@@ -42,7 +42,7 @@ interface Findings {
   readonly differences: readonly Difference[];
   /** Settings that changed since Cassandra started and need a restart. */
   readonly waitsForRestart: readonly Difference[];
-  /** `silent` if Cassandra did not report its runtime settings. */
+  /** `asked` if Cassandra reported its runtime settings, `silent` if it did not respond. */
   readonly cassandra: 'asked' | 'silent';
 }
 

@@ -7,9 +7,9 @@ const SEGMENT = /^CommitLog-.*\.log$/;
 const CHUNK_BYTES = 2 ** 20;
 
 /**
- * Deletes segments that contain only zeros. Cassandra writes a header first and acknowledges only synced writes, so
- * these hold no data. It tolerates such a segment at startup only if it is the last one. Call this while Cassandra is
- * stopped.
+ * Deletes segments that contain only zeros. They hold no data, because Cassandra writes a header first and acknowledges
+ * only synced writes. At startup, Cassandra tolerates an empty segment only if it is the last segment. Call this while
+ * Cassandra is stopped.
  * @param dataFolder the node's data directory, which may be empty.
  * @returns the names of the deleted files.
  */

@@ -25,7 +25,7 @@ export interface RingNodeDescription {
   /** Jolokia's listen address. Deployed nodes use the loopback address, because Jolokia has no authentication. */
   readonly managementAddress: string;
   readonly tokens: RingNodeTokens;
-  /** The join mode for this start. @default - the node is already a member, or the cluster is new */
+  /** How the node joins the cluster at this start. @default - the node is already a member, or the cluster is new */
   readonly joins?: JoinMode;
   readonly sizing: RingNodeSizing;
   /** How long hints are stored for a node that is down. */
@@ -47,7 +47,7 @@ export interface RingNodeSizing {
   readonly heapMiB: number;
   readonly directMemoryMiB: number;
   readonly garbageCollector: 'g1' | 'serial';
-  /** For test clusters and the box's demo cluster. Faster, but a power failure loses the last few seconds of writes. */
+  /** For test and demo clusters. Faster, but a power failure loses the last few seconds of writes. */
   readonly quickStart: boolean;
 }
 
@@ -67,12 +67,18 @@ interface InstanceSize {
 
 const HEAP_MIB_MAX = 8192;
 const HEAP_MIB_MIN = 1024;
-/** The heap must not change when a new kernel leaves slightly less memory. */
+/**
+ * The heap size is rounded down to a multiple of this, so that it does not change when a new kernel leaves slightly
+ * less memory.
+ */
 const HEAP_MIB_STEP = 256;
 /** How long peers store hints for a node that is down. */
 export const HINT_WINDOW_MS = 10_800_000;
 const LOOPBACK = '127.0.0.1';
-/** Left for logback to expand, because systemd sets the variable for Cassandra but not for `configuration correct`. */
+/**
+ * Logback expands this variable at runtime. It cannot be expanded here, because systemd sets it for Cassandra but not
+ * for `configuration correct`.
+ */
 const LOGS_FOLDER = `\${LOGS_DIRECTORY}`;
 
 interface DescribeOptions extends InstanceSize {

@@ -8,10 +8,7 @@ import { yamlSettings } from './yaml.ts';
 /** File contents by file name. */
 export type FileTexts = Readonly<Record<string, string | undefined>>;
 
-/**
- * @param found the files on disk.
- * @param wanted the expected files.
- */
+/** Lists the settings that differ between the files on disk and the expected files. */
 export function fileDifferences(found: FileTexts, wanted: readonly RenderedFile[]): readonly Difference[] {
   return wanted.flatMap((file) => differencesOf(file, found[file.name]));
 }
@@ -40,7 +37,8 @@ function differencesOf(file: RenderedFile, found: string | undefined): readonly 
       applies: appliesTo(name, { setting, secret }),
     }));
   if (differences.length > 0) return differences;
-  // Only comments, the order of lines or a key differ: no restart is needed.
+  // Only comments, the order of lines or a private key differ, so no restart is needed. `before` and `after` are
+  // placeholders for display.
   return [
     {
       place: name,

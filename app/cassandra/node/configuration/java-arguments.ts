@@ -71,18 +71,19 @@ export function javaArguments(description: RingNodeDescription): string {
     `-Dcassandra-rackdc.properties=${pathToFileURL(`${configurationFolder}/cassandra-rackdc.properties`)}`,
     `-Dcassandra.storagedir=${dataFolder}`,
     `-Dlogback.configurationFile=${configurationFolder}/logback.xml`,
-    // Caffeine reports a failed cache refresh through java.util.logging, whose default is many lines with an unredacted stack trace.
+    // The Caffeine cache library logs failed refreshes through java.util.logging. Use a one-line format, because the
+    // default format includes an unredacted stack trace.
     '-Djava.util.logging.SimpleFormatter.format=%1$tFT%1$tT.%1$tL%1$tz %4$s [%3$s] %5$s%n',
-    // Cassandra closes its standard output once it has started.
+    // Without this flag, Cassandra closes its standard output once it has started.
     ...(description.logFolder === undefined ? ['-Dcassandra-foreground=yes'] : []),
     // Nodes are addressed by IP. An unresponsive DNS resolver would block queries of `system_views.gossip_info`.
     `-Djdk.net.hosts.file=${configurationFolder}/${HOSTS_FILE}`,
     // The repair schedule is in cassandra.yaml. This flag adds a column to the schema tables, so every node must have
     // it.
     '-Dcassandra.autorepair.enable=true',
-    // Before a topology change, Cassandra runs a Paxos repair for every table and range concurrently: 2,000 repairs,
-    // which time each other out. Only claims need it. An LWT in `picl` is acknowledged only after its quorum has
-    // committed the row, so normal streaming transfers it.
+    // Before a topology change, Cassandra runs a Paxos repair for every table and range concurrently. These 2,000
+    // repairs time each other out, so skip the keyspace `picl`; only `picl_claims` needs them. An LWT in `picl` is
+    // acknowledged only after its quorum has committed the row, so normal streaming transfers the row.
     '-Dcassandra.skip_paxos_repair_on_topology_change_keyspaces=picl',
     // Each of the remaining 500 repairs flushes a file on every node, and the repair of an unfinished LWT queues behind
     // them. On slow disks, every attempt exceeds the default minute and the node never joins. Stay below five minutes,
@@ -102,15 +103,18 @@ export function javaArguments(description: RingNodeDescription): string {
   return `${lines.map(quoted).join('\n')}\n`;
 }
 
-/** Replays the commit log except `system_auth.role_permissions` and traces. Cassandra supports only an allowlist. */
+/**
+ * The keyspaces and tables whose commit log is replayed after a full-cluster restore: everything except
+ * `system_auth.role_permissions` and traces. Cassandra supports only an allowlist.
+ */
 const REPLAY_WITHOUT_PERMISSIONS = [
   ...['picl', 'picl_claims', 'system', 'system_schema', 'system_distributed'],
   ...['roles', 'role_members', 'network_permissions'].map((table) => `system_auth.${table}`),
 ];
 
 const START_WITHOUT_JOINING = [
-  // Peers do not query a node that has not joined, but as a coordinator it would count its own stale data toward a
-  // quorum.
+  // Peers do not query a node that has not joined. Clients are disabled too, because as a coordinator the node would
+  // count its own stale data toward a quorum.
   '-Dcassandra.join_ring=false',
   '-Dcassandra.start_native_transport=false',
   // The node starts isolated, so it cannot check for an address collision. `ring restore` checks the host ID instead.
@@ -135,8 +139,8 @@ export const QUICK_START = [
   '-Dcassandra.skip_wait_for_gossip_to_settle=0',
   '-Dcassandra.superuser_setup_delay_ms=500',
   '-Dcassandra.ring_delay_ms=10000',
-  // A node pulls a missed schema change immediately only for this long after startup, and after that waits a minute.
-  // The value exceeds the lifetime of any such cluster.
+  // For this long after startup, a node pulls a missed schema change immediately instead of after a minute. The value
+  // exceeds the lifetime of a test cluster.
   '-Dcassandra.migration_delay_ms=2000000000',
   // Measure the memtable row overhead at startup with 1,000 rows instead of 100,000.
   '-Dcassandra.memtable_row_overhead_computation_step=1000',

@@ -31,8 +31,8 @@ export function streamsFirst(mode: JoinMode | undefined): boolean {
 }
 
 /**
- * @returns undefined if the mode is missing or unknown to this release. In both cases, a node that needs one does not
- * start.
+ * @returns undefined if no mode is stored, or this release does not know the mode. A node with an empty volume then
+ * does not start.
  */
 export async function readJoinMode(dataFolder: string): Promise<JoinMode | undefined> {
   const text = (await readFileIfExists(join(dataFolder, JOIN_FILE)))?.trim();
@@ -44,8 +44,8 @@ export async function writeJoinMode(dataFolder: string, mode: JoinMode): Promise
 }
 
 /**
- * Clears the join mode after the node has joined, so that a seed starts as a seed again. Only `ring restore` clears
- * `restore-ring`.
+ * Clears the join mode after the node has joined. A seed node is left out of its own seed list while it streams, and
+ * this makes it a seed again. The mode `restore-ring` stays until `ring restore` clears it.
  */
 export async function markJoined(dataFolder: string): Promise<void> {
   if ((await readJoinMode(dataFolder)) !== 'restore-ring') await clearJoinMode(dataFolder);

@@ -23,7 +23,7 @@ function masked(word: string): string {
   return MASKS.reduce((inner, { found, instead }) => `%replace(${inner}){"${found}","${instead}"}`, word);
 }
 
-/** Far more than a log agent outage needs. Other cleanup jobs may delete files earlier. */
+/** Log retention, which is far longer than an outage of the log agent. Other cleanup jobs may delete files earlier. */
 const DAYS_KEPT = 30;
 const BYTES_KEPT = '1GB';
 /** Retention deletes one file at a time, so keep files small. */

@@ -1,6 +1,6 @@
 /**
- * Generates Jolokia's access policy. It checks the origin, because a malicious web page in a local browser can also
- * reach the loopback address.
+ * Generates the access policy of Jolokia, Cassandra's JMX-over-HTTP agent. The policy checks the Origin header, because
+ * a malicious web page in a local browser can also reach the loopback address.
  */
 
 import { MANAGEMENT_ORIGIN } from '../management/client.ts';

@@ -1,6 +1,6 @@
 /**
- * Handles volumes created from a snapshot. Their data is stale, so the node must not start until an operator command
- * admits it.
+ * Handles Cassandra volumes created from a snapshot. Their data is stale, so the node must not start until
+ * `picl-idp ring restore` admits (approves) the volume.
  */
 
 import { globSync } from 'node:fs';
@@ -25,8 +25,8 @@ export async function awaitsRestore(dataFolder: string): Promise<boolean> {
 export async function admitRestored(dataFolder: string, mode: RestoreMode): Promise<void> {
   // The snapshot's hints were delivered long ago, or a repair will cover them.
   const toDelete = ['hints/*'];
-  // The snapshot has sessions and passwords that were revoked later. Deleting the permissions locks services out from
-  // the start.
+  // The snapshot has sessions and passwords that were revoked later. Deleting the Cassandra role permissions prevents
+  // services from reading them before the restore is complete.
   if (mode === 'restore-ring') toDelete.push('data/system_auth/role_permissions-*');
   for (const path of globSync(toDelete, { cwd: dataFolder })) await rm(join(dataFolder, path), { recursive: true });
   await writeJoinMode(dataFolder, mode);

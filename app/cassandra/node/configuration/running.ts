@@ -13,7 +13,7 @@ export interface Difference {
   /** A file name, or `Cassandra` for a runtime setting. */
   readonly place: string;
   readonly setting: string;
-  /** Undefined when the setting is missing. */
+  /** The actual value; `after` is the expected value. Undefined when the setting is missing. */
   readonly before: string | undefined;
   readonly after: string | undefined;
   /** Whether the setting can change while Cassandra runs. */

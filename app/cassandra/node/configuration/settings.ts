@@ -18,7 +18,8 @@ export const PEM_FILES = {
  */
 const REQUEST_MS_MAX = 1500;
 /**
- * Two cross-region round trips take 150 ms. A contended LWT fails early enough for the client to read which write won.
+ * How long a contended LWT retries. This allows several attempts of 150 ms (two cross-region round trips), and leaves
+ * the client time to read which write won.
  */
 const CONTENTION_MS_MAX = 1000;
 /** The timeout of the driver in our services. */

@@ -1,6 +1,6 @@
 /** Computes fixed tokens for seed nodes, so that any number of seeds can start concurrently. */
 
-/** Cassandra's own default: enough for a ring that stays below fifty nodes. */
+/** Tokens per node. This is Cassandra's default, which is enough for a cluster of fewer than fifty nodes. */
 export const TOKENS = 16;
 const MIN_TOKEN = -(2n ** 63n);
 /** Distance between consecutive tokens of one node. */

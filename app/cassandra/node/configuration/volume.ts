@@ -15,7 +15,10 @@ import { awaitsRestore } from './restored.ts';
  * grace period of ten days. One day is reserved for repairing the node.
  */
 export const MAX_DOWNTIME_DAYS = 9;
-/** Normal clock skew is milliseconds. With a clock this far behind, new writes would lose to stored ones. */
+/**
+ * How far the system clock may be behind the time when the node was last up. Normal skew is milliseconds. With a clock
+ * this far behind, new writes would lose to stored ones.
+ */
 const MAX_CLOCK_LAG_MS = 3_600_000;
 
 const IDENTITY_FILE = 'ring-node.json';

@@ -14,6 +14,7 @@ const usedCertificate = z.object({
   /** SHA-256, as `openssl x509 -fingerprint -sha256` prints it. */
   fingerprint: z.string(),
 });
+/** `own` is the node's certificate, and `authorities` are the CAs that it trusts. */
 const usedFor = z.object({ own: usedCertificate, authorities: z.array(usedCertificate) });
 
 /** The certificates for internode and client connections. */

@@ -9,7 +9,9 @@ import type { VolumeState } from './volume.ts';
 const USED_PERCENT_MAX = 90;
 
 export interface Check {
+  /** The name of the check, phrased as the condition that must hold. */
   readonly check: string;
+  /** Whether the check passed. */
   readonly well: boolean;
   /** Why the check failed. */
   readonly why?: string;
@@ -23,7 +25,7 @@ export interface Findings {
   readonly volume: ReadResult<VolumeState>;
   /** Names of drifted configuration files. */
   readonly drift: ReadResult<readonly string[]>;
-  /** Has no value on a host without an attached interface. */
+  /** The value is undefined on a host without a secondary network interface for Cassandra. */
   readonly routing: ReadResult<{ readonly problem: string | undefined } | undefined>;
 }
 

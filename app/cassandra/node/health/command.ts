@@ -34,6 +34,7 @@ async function startHealth(
   const stopReporting = logEachMinute({
     observer,
     log,
+    // Called every minute while the node is a cluster member.
     markSeen: async () => {
       await markSeen(folder, now());
       await markJoined(folder);

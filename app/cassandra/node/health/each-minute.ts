@@ -9,8 +9,8 @@ interface EachMinuteOptions {
 }
 
 /**
- * Runs `work` immediately and then every minute, skipping a tick if it is still running. @returns a function that stops
- * the timer.
+ * Runs `work` immediately and then every minute. Skips a tick if the previous run has not finished.
+ * @returns a function that stops the timer.
  */
 export function eachMinute(work: () => Promise<void>, { everyMs = MINUTE_MS, onError }: EachMinuteOptions): () => void {
   let isRunning = false;

@@ -26,6 +26,7 @@ export function logEachMinute({ observer, log, markSeen, everyMs }: ReportOption
     const [health, figures] = await Promise.all([observer.health(), observer.figures()]);
     // Log the increase, because the cumulative count would report the same dropped hints every minute.
     const hintsNotKept = figures.cassandra === null ? {} : growth(figures.cassandra.hints.notKept);
+    // In the log format, `well` means healthy and `figures` holds the metrics.
     log.info({ well: health.well, figures: { ...figures, hintsNotKept } }, 'figures');
     const failing = health.checks.filter(({ well }) => !well);
     const names = failing.map(({ check }) => check).join();

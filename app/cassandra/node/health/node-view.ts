@@ -63,7 +63,10 @@ export function findDownNodes(own: OwnState, gossiped: GossipedStates): readonly
   return own.UnreachableNodes.filter((address) => !hasLeft(address));
 }
 
-/** States by data center and address, as in `nodetool status`: U (up) or D (down), then N, L, J or M. */
+/**
+ * States by data center and address, as in `nodetool status`: U (up) or D (down), then N (normal), L (leaving), J
+ * (joining) or M (moving).
+ */
 export type NodeStates = Readonly<Record<string, Readonly<Record<string, string>>>>;
 
 /** Returns the state of every cluster member. */

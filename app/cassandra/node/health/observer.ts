@@ -18,16 +18,17 @@ import { hintBytes, readVolumeState } from './volume.ts';
 const EVERY_MS = 1000;
 /** The drift check reads every configuration file, and these rarely change. */
 const DRIFT_EVERY_MS = 10_000;
-/** A volume slower than this delays clients too. */
+/** Timeout of file operations. A volume slower than this delays clients too. */
 const FILES_MS_MAX = 1500;
-/** The routing check starts `ip` four times. */
+/** The routing check is cached for longer, because it runs the `ip` command four times. */
 const ROUTING_EVERY_MS = 5000;
 const ROUTING_MS_MAX = 3500;
-/** Longer than each individual timeout. */
+/** Timeout of a complete health or metrics read. It is longer than each individual timeout. */
 const READ_MS_MAX = 4000;
 
 export interface Health {
   readonly node: string;
+  /** Whether all checks pass. */
   readonly well: boolean;
   /** Whether Cassandra is currently a cluster member, even if it is unhealthy. */
   readonly member: boolean;

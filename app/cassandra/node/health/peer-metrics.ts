@@ -21,8 +21,8 @@ export type CountsByNode = Readonly<Record<string, number>>;
 export type DelaysByDataCentre = Readonly<Record<string, { readonly p50: number; readonly p99: number }>>;
 
 /**
- * Returns the hints dropped since startup because a peer was down for longer than the hint window. @throws
- * ManagementError
+ * Returns the hints dropped since startup because a peer was down for longer than the hint window.
+ * @throws ManagementError
  */
 export async function readDroppedHints(management: ManagementClient): Promise<CountsByNode> {
   const counted = await queryMatching(management, hints);

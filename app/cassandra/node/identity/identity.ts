@@ -1,4 +1,7 @@
-/** Attaches the node's persistent network interface and configures its routes. Runs at boot, before Cassandra. */
+/**
+ * `cassandra-node identity`: attaches the persistent network interface that holds the node's IP address, and configures
+ * its routes. Runs at boot, before Cassandra.
+ */
 
 import { EC2Client } from '@aws-sdk/client-ec2';
 import { AttachError } from '../../../host/boot/attach-error.ts';
@@ -18,7 +21,7 @@ const WAIT_MS_MAX = 600_000;
 const POLL_EVERY_MS = 2000;
 
 export interface IdentityDeps {
-  /** Tests can point it at another metadata service. */
+  /** Environment variables. Tests use them to select another instance metadata service. */
   readonly environment: Environment;
   readonly log: Log;
   readonly now: () => number;
@@ -26,8 +29,8 @@ export interface IdentityDeps {
 
 /**
  * Attaches the interface and routes its address. Idempotent, so it runs at every boot and can be retried.
- * `machine.js attach` has already attached the volume, so traffic never arrives before the data. This fixed order also
- * prevents a deadlock between two instances.
+ * An earlier boot step (`machine.js attach`) has attached the data volume, so traffic never arrives before the data.
+ * This fixed order also prevents a deadlock in which one instance holds the volume and another holds the interface.
  * @throws AttachError
  */
 export async function attachIdentity(config: RingNodeConfig, { environment, log, now }: IdentityDeps): Promise<void> {

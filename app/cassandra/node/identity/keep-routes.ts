@@ -1,4 +1,4 @@
-/** `cassandra-node keep-routes`: restores the node's address and routes after another program has changed them. */
+/** `cassandra-node keep-routes`: restores the node's IP address and routes after another program has changed them. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
@@ -7,7 +7,7 @@ import type { Log } from '../../../platform/log.ts';
 import { type NodeRoute, ROUTE_FILE, readNodeRoute } from './node-route.ts';
 import { ensureRouted, findLink, findRoutingProblem } from './routing.ts';
 
-/** Other nodes mark a silent node as down after about 20 s. */
+/** Time between checks. It is well below the roughly 20 s after which other nodes mark an unreachable node as down. */
 const CHECK_INTERVAL_MS = 5000;
 
 export function keepRoutesCommand({ log }: { readonly log: Log }): Command {
@@ -26,7 +26,10 @@ export function keepRoutesCommand({ log }: { readonly log: Log }): Command {
     });
 }
 
-/** @returns a function that checks and restores once. It logs a problem that persists only the first time. */
+/**
+ * Returns a function that checks the routes and restores them if necessary. A problem that cannot be fixed is logged
+ * once, not on every call.
+ */
 export function createRouteRestorer(route: NodeRoute, log: Log): () => Promise<void> {
   let remaining: string | undefined;
   return async () => {
@@ -42,7 +45,10 @@ export function createRouteRestorer(route: NodeRoute, log: Log): () => Promise<v
   };
 }
 
-/** @returns the problem that remains. */
+/**
+ * Reapplies the IP address and routes.
+ * @returns a description of any remaining problem, or undefined.
+ */
 async function restoreRoutes(route: NodeRoute): Promise<string | undefined> {
   const link = await findLink(route.macAddress);
   if (link !== undefined) await ensureRouted(link, route, route);

@@ -1,17 +1,23 @@
-/** What `cassandra-node identity` leaves in /run for others: the node's route for its own programs, and an exclusion for systemd-networkd. */
+/**
+ * Files that `cassandra-node identity` writes to /run when it attaches the node's network interface. One file holds the
+ * routing settings for the health check and `keep-routes`. The other makes systemd-networkd ignore the interface.
+ */
 
 import { chmod, mkdir, readFile, rename, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import * as z from 'zod';
 
-/** In the runtime directory of the identity unit. */
+/** The routing settings, in the runtime directory of the systemd unit that runs `cassandra-node identity`. */
 export const ROUTE_FILE = '/run/picl-idp-ring-identity/route.json';
-/** networkd applies the first file that matches a link, and the names of netplan's files start with `10-`. */
+/**
+ * The `00-` prefix sorts this file before netplan's `10-` files. networkd applies the first file that matches an
+ * interface.
+ */
 const NETWORKD_FILE = '/run/systemd/network/00-picl-idp-cassandra.network';
 
 const nodeRouteSchema = z
   .object({
-    /** Of the attached interface, whose name can change. */
+    /** Identifies the attached interface, because the interface name can change. */
     macAddress: z.string(),
     address: z.string(),
     subnet: z.string(),
@@ -25,7 +31,7 @@ export async function writeNodeRoute(route: NodeRoute): Promise<void> {
   await writePublicFile(ROUTE_FILE, JSON.stringify(route));
 }
 
-/** @returns undefined where `cassandra-node identity` has not run, that is, on a host without an attached interface. */
+/** @returns undefined on a host without an attached interface, where `cassandra-node identity` has not run. */
 export async function readNodeRoute(): Promise<NodeRoute | undefined> {
   try {
     return nodeRouteSchema.parse(JSON.parse(await readFile(ROUTE_FILE, 'utf8')));
@@ -36,14 +42,18 @@ export async function readNodeRoute(): Promise<NodeRoute | undefined> {
 }
 
 /**
- * Keeps systemd-networkd away from the interface. When networkd configures a link it removes foreign addresses, and the kernel then drops
- * their routes. No reload is needed: the reload that would apply another file to the link loads this one too.
+ * Marks the interface as unmanaged by systemd-networkd. Otherwise networkd would remove the node's IP address, and the
+ * kernel would drop its routes. No reload is needed: networkd can only take over the interface after a reload, and that
+ * reload also reads this file.
  */
 export async function excludeFromNetworkd(macAddress: string): Promise<void> {
   await writePublicFile(NETWORKD_FILE, `[Match]\nMACAddress=${macAddress}\n\n[Link]\nUnmanaged=yes\n`);
 }
 
-/** Replaces a file atomically. Its readers are not root, and the unit's umask would lock them out. */
+/**
+ * Replaces a file atomically and makes it world-readable. With the systemd unit's umask, non-root processes could not
+ * read it.
+ */
 async function writePublicFile(file: string, text: string): Promise<void> {
   const temporary = `${file}.tmp`;
   await mkdir(dirname(file), { recursive: true });

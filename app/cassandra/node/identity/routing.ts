@@ -88,7 +88,7 @@ export async function findRoutingProblem({ macAddress, address, storagePort }: N
   for (const { traffic, selector } of lookups) {
     try {
       const [route] = ROUTES.parse(await ipJson('-4', 'route', 'get', ANY_PEER, ...selector));
-      // A lookup that names its source address reports none.
+      // `ip route get` omits `prefsrc` if the query specifies a source address.
       const source = route?.prefsrc ?? address;
       if (route?.dev === link && source === address) continue;
       return `${traffic} leaves by ${route?.dev} from ${source}, expected ${link} and ${address}: see "ip rule" and "ip route show table ${TABLE}"`;
@@ -147,6 +147,7 @@ async function addressesOf(link: string): Promise<readonly string[]> {
  * kernel choose their source address, and peers reject an address that is not in the certificate.
  */
 async function ensureRules(address: string, storagePort: number): Promise<void> {
+  // `match` holds the arguments of `ip rule add`, and `shown` is how `ip rule show` lists the rule.
   const wanted = [
     { match: ['from', address], shown: { src: address } },
     {

@@ -8,7 +8,7 @@ const PATH = '/jolokia/';
 export const MANAGEMENT_ORIGIN = 'http://cassandra-node';
 /** A paused JVM must not block health checks. */
 const TIMEOUT_MS = 2000;
-/** Response size limit: far above any request made here, and far below a dump of all MBeans. */
+/** Response size limit. It is far above any expected response, and far below a dump of all MBeans. */
 const MAX_RESPONSE_BYTES = 1_048_576;
 const CONNECTIONS_MAX = 2;
 const MAX_PENDING_REQUESTS = 16;

@@ -1,6 +1,6 @@
 /**
- * Node commands for topology changes and upgrades. The JMX operations block, so callers repeat a command until it
- * returns `done`.
+ * Node commands for topology changes and upgrades. The JMX operations can outlast the request timeout, so callers
+ * repeat a command until it returns `done`.
  */
 
 import * as z from 'zod';
@@ -84,7 +84,10 @@ interface Rewrite {
   readonly parameters: readonly unknown[];
 }
 
-/** Cassandra skips SSTables that need no work, so repeating a finished command has no effect. */
+/**
+ * Builds a command that rewrites a keyspace's SSTables. Cassandra skips SSTables that need no work, so repeating a
+ * finished command has no effect.
+ */
 function rewriteCommand(description: string, { task, operation, parameters }: Rewrite) {
   return nodeCommand({
     description,

@@ -8,7 +8,7 @@ import { NO_PARAMETERS, nodeCommand } from '../commands/node-command.ts';
 import { javaStart, REPAIR_KINDS, repairStatusRequest, startRepairRequest } from './jmx-requests.ts';
 import { record } from './records.ts';
 
-/** Cassandra works out what to repair before it responds. */
+/** Timeout for starting a repair. It is long because Cassandra computes the ranges to repair before it responds. */
 const BEGIN_MS_MAX = 20_000;
 /** JVM start time in ms. Repair numbers are only valid while it is unchanged. Older releases omit it. */
 const startedAt = z.number().optional();
@@ -20,6 +20,7 @@ export const REPAIR_COMMANDS = {
       keyspace: z.string().regex(/^\w{1,48}$/),
       what: z.enum(REPAIR_KINDS),
       ranges: z.enum(['own', 'primary']),
+      // Skips replicas that are down.
       withoutAway: z.boolean().optional(),
     }),
     answer: z.object({ number: z.number(), startedAt }),
@@ -32,6 +33,7 @@ export const REPAIR_COMMANDS = {
   'repair-look': nodeCommand({
     description: 'Prints the state of the repair with the given number.',
     parameters: z.strictObject({ number: z.int().min(1) }),
+    // `said` is Cassandra's status message.
     answer: z.object({ state: z.enum(['running', 'done', 'failed', 'unknown']), said: z.string(), startedAt }),
     run: async ({ management }, { number }) => {
       const [state, { StartTime }] = await management.ask(repairStatusRequest(number), javaStart);
@@ -45,6 +47,7 @@ export const REPAIR_COMMANDS = {
     run: async ({ folders }) => {
       const now = Date.now();
       const at = new Date(now).toISOString();
+      // `rows` is the time of the full repair, and `decisions` is the time of the Paxos repair that it includes.
       if (folders !== undefined) await record(folders.data, { rows: at, decisions: at }, now);
       return {};
     },

@@ -1,6 +1,6 @@
 /**
- * Stores the time of a node's last successful repairs on its volume. Cassandra's own history also marks failed repairs
- * as finished.
+ * Stores the time of a node's last successful repairs on its volume. Cassandra's own history cannot be used, because it
+ * also marks failed repairs as finished.
  */
 
 import { join } from 'node:path';
@@ -14,11 +14,15 @@ const time = z.iso.datetime();
 const schema = z.object({
   /** When tracking began. Used as the repair time of a node that was never repaired. */
   since: time,
+  // Time of the last full repair.
   rows: time.optional(),
+  // Time of the last Paxos repair.
   decisions: time.optional(),
   /** The last scheduled round whose outcome was recorded. */
   round: z.string().optional(),
-  /** Each peer's dropped-hint count for this node at the start of its last manual repair. */
+  /**
+   * For each peer, the number of hints that it had dropped for this node when this node's last manual repair started.
+   */
   hintsMadeUp: z.record(z.string(), z.number()).optional(),
 });
 export type RepairRecords = Readonly<z.infer<typeof schema>>;

@@ -36,7 +36,7 @@ export const NODE = {
 export const nodeRecord = reads(NODE);
 export const nodeValues = writesPartial(NODE);
 
-/** Data that a user left on a node. */
+/** Columns of the purge queue, which lists the obsolete data that users left on storage nodes. */
 export const LEFT = {
   cursor: text('cursor'),
   email: text('email'),

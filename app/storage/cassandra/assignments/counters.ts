@@ -1,4 +1,7 @@
-/** Global counters, updated by compare-and-swap: the used slots of each storage node, and the last allocated uid. */
+/**
+ * Global counters, updated by compare-and-swap: the used capacity (slots) of each Sync storage node, and the last
+ * allocated uid.
+ */
 
 import { StoreUnavailable } from '../../errors.ts';
 import type { Row } from '../client.ts';
@@ -15,7 +18,10 @@ const RECOUNTS_DIGITS = 8;
 
 export interface CounterState {
   readonly number: number;
-  /** Number of recounts so far. Slots that were reserved before a recount must not be released. */
+  /**
+   * How many times the counter was recomputed from the actual users. Slots that were reserved before such a recount
+   * must not be released.
+   */
   readonly recounts: number;
 }
 

@@ -1,7 +1,7 @@
 /**
- * Renames users and storage nodes on Cassandra when a server's host name changes. Each operation spans several
- * partitions, so it copies first and deletes last, and can be rerun after an interruption. `node_users` determines
- * which address of a user is authoritative.
+ * Renames users and storage nodes on Cassandra when a server's host name changes. A user's `email` has the form
+ * `UID@HOST`, so it changes too. Each operation spans several partitions, so it copies first and deletes last, and can
+ * be rerun after an interruption. If a user exists under both names, the `node_users` table has the valid name.
  */
 
 import type { AssignmentStore } from '../../assignment-ports.ts';
@@ -84,7 +84,8 @@ async function renameUser(
   if (stored === undefined) return;
   const target = { service, email: to };
   const occupant = await readAssignment(context, target);
-  // A row that `node_users` does not list under this address is left from an interrupted rename, so overwrite it.
+  // A row that `node_users` does not list under the new name is left from an interrupted rename, and may be
+  // overwritten.
   if (occupant !== undefined && (await listedAddress(context, service, occupant)) === to)
     throw new Error(`${from} cannot be renamed: there is already a user ${to}`);
   const next = { ...stored, changeId: context.newId() };
@@ -97,7 +98,7 @@ async function renameUser(
   await client.decide(ASSIGNMENT_STATEMENTS.dropAssignment, seen, 'world');
 }
 
-/** Returns the address that `node_users` has for a uid; undefined once its data is purged. */
+/** Returns the `email` that `node_users` has for a uid, or undefined once the uid's data is purged. */
 async function listedAddress(
   { client }: AssignmentContext,
   service: string,

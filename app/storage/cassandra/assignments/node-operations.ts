@@ -1,6 +1,6 @@
 /**
- * Storage node operations on Cassandra. They use plain writes, so that a node can be revoked while another region is
- * unreachable.
+ * Manages the list of Sync storage nodes in Cassandra. The operations use plain writes instead of LWTs, so that a node
+ * can be revoked while another region is unreachable.
  */
 
 import { SERVICE_PATTERNS } from '../../../domain/assignments/services.ts';
@@ -96,6 +96,7 @@ export function createNodeOperations(context: NodeContext): NodeOperations {
 
     recountNodes: async ({ service, node: only }) => {
       const nodes = (await freshNodesOf(service)).map(({ node }) => node);
+      // When a single node is recounted, former users with unpurged data count toward its load.
       const left = only === undefined ? await countLeft(client, service) : undefined;
       for (const node of nodes.filter((one) => only === undefined || one === only)) {
         let users = 0;

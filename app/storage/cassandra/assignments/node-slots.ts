@@ -1,6 +1,6 @@
 /**
- * Tracks storage node capacity as one slot per user. A dbwriter reserves slots in batches and hands them out from
- * memory.
+ * Tracks the capacity of Sync storage nodes as one slot per user. Each dbwriter process reserves slots in batches from
+ * a shared counter in Cassandra, and hands them out from memory.
  */
 
 import { catchUnavailable } from '../lwt.ts';
@@ -33,7 +33,7 @@ export interface NodeSlots {
   recount(serviceNode: ServiceNode, users: number): Promise<void>;
   /** Returns the number of used and reserved slots, from a local read that is cached for a few seconds. */
   taken(serviceNode: ServiceNode): Promise<number>;
-  /** Like `taken`, but bypasses the cache. */
+  /** Returns the number of used and reserved slots, bypassing the cache. */
   takenNow(serviceNode: ServiceNode): Promise<number>;
   /** Releases all reserved slots. */
   close(): Promise<void>;
@@ -44,6 +44,7 @@ export type ReturnSlot = () => void;
 /** The slots that this dbwriter has reserved on one node. */
 interface SlotPool {
   readonly serviceNode: ServiceNode;
+  // Reserved slots that are still available.
   left: number;
   /** Returned slots that exceed the node's capacity. They are not available to new users. */
   leftBeyond: number;
@@ -57,7 +58,7 @@ interface SlotPool {
   gone: number;
   release: Promise<void> | undefined;
   taken: Promise<number>;
-  /** Expiry of `taken`, on the monotonic clock. */
+  /** Expiry of the cached load, on the monotonic clock. */
   takenFreshUntil: number;
 }
 

@@ -1,4 +1,4 @@
-/** Reads a user's assignment from the local data center. */
+/** Reads which Sync storage node a user is assigned to, from the local Cassandra data center. */
 
 import { SERVICE_PATTERNS } from '../../../domain/assignments/services.ts';
 import type { AssignmentReader, FoundUser, ServiceUser } from '../../assignment-ports.ts';

@@ -1,5 +1,6 @@
 /**
- * CQL statements for assignments and storage nodes. Parameter names follow the conventions of the account statements.
+ * CQL statements for Sync storage nodes and the assignment of users to them. Parameters are named after their columns;
+ * a `seen_` parameter is the expected value in an LWT condition.
  */
 
 import { inserted, listed, namesOf, set } from '../mapping.ts';
@@ -17,7 +18,7 @@ export const ASSIGNMENT_STATEMENTS = {
   dropAssignment: `DELETE FROM picl_claims.assignments WHERE service = :service AND email = :email
     IF change_id = :seen_change_id`,
 
-  // picl_claims.numbers
+  // picl_claims.numbers: global counters
   readNumber: 'SELECT number, change_id FROM picl_claims.numbers WHERE name = :name',
   createNumber: `UPDATE picl_claims.numbers SET number = :number, change_id = :change_id WHERE name = :name
     IF change_id = null`,
@@ -38,7 +39,7 @@ export const ASSIGNMENT_STATEMENTS = {
   dropNodeUser: `DELETE FROM picl.node_users USING TIMESTAMP :written_at
     WHERE service = :service AND node = :node AND bucket = :bucket AND uid = :uid`,
 
-  // picl.left_data and picl.left_days
+  // picl.left_data: the queue of obsolete user data to purge. picl.left_days: the days that have queue entries.
   readLeftDays: 'SELECT day FROM picl.left_days WHERE service = :service AND day >= :day LIMIT :rows_max',
   writeLeftDay: `INSERT INTO picl.left_days ${inserted(['service', 'day'])} USING TIMESTAMP :written_at`,
   dropLeftDay: 'DELETE FROM picl.left_days USING TIMESTAMP :written_at WHERE service = :service AND day = :day',

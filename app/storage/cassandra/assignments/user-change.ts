@@ -1,6 +1,6 @@
 /**
- * Updates a user's assignment by LWT. Data left on the old node is queued for purging first, so that it is never
- * orphaned.
+ * Updates a user's storage node assignment by LWT. Data left on the old node is queued for purging first, so that it is
+ * never orphaned.
  */
 
 import { DAY_MS } from '../../../platform/durations.ts';

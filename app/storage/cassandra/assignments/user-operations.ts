@@ -1,4 +1,7 @@
-/** Operations on a user's assignment in Cassandra. Each change is one global LWT. */
+/**
+ * Assigns users to Sync storage nodes in Cassandra. Each change is one global LWT. The outcome `moved` means that a
+ * concurrent change won.
+ */
 
 import { clientStatesBefore, RETIRED_GENERATION } from '../../../domain/assignments/decide-user.ts';
 import { leastUid } from '../../../domain/assignments/least-uid.ts';
@@ -145,7 +148,7 @@ async function assignUser(
   return isPlaced && assigned !== undefined ? { outcome: 'assigned', user: assigned } : { outcome: 'moved' };
 }
 
-/** A node on which a slot was taken. */
+/** A storage node on which a slot (capacity for one user) was reserved. */
 interface TakenNode {
   readonly place: ListedStorageNode;
   readonly giveBack: ReturnSlot;
@@ -208,6 +211,7 @@ async function chooseNode(
   const used = await Promise.all(
     open.map(async (place) => ({
       place,
+      // The fraction of the node's capacity that is in use.
       part: (await context.slots.taken({ service, node: place.node })) / place.capacity,
     })),
   );

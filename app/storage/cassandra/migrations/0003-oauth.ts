@@ -5,7 +5,8 @@ import { type Migration, READ_AND_WRITTEN, table } from './table.ts';
 export const oauth: Migration = {
   number: 3,
   name: 'oauth',
-  // Older releases read a refresh token as a session that no client has the key for.
+  // Older releases treat a refresh token's row as a session. That is harmless, because no client has a key for that
+  // session.
   compatibleWith: 2,
   statements: [
     'ALTER TABLE picl.sessions ADD IF NOT EXISTS (client_id text, scope text)',

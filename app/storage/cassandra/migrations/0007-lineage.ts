@@ -1,4 +1,7 @@
-/** Records what issued a credential, and the size of each message for the account's quota. */
+/**
+ * Adds columns that link a session or refresh token to the credential that issued it. Also adds the size of each device
+ * message, which counts toward the account's quota.
+ */
 
 import type { Migration } from './table.ts';
 

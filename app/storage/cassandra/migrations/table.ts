@@ -7,7 +7,8 @@
 const COMMON = [
   // Rows are small and read one at a time, so larger chunks would waste I/O and decompression.
   "compression = {'class': 'LZ4Compressor', 'chunk_length_in_kb': 4}",
-  // Ten days: repairs run every three days. No revocation depends on a tombstone.
+  // Tombstones are kept for ten days, and repairs run every three days. Revocations are stored as values, so they do
+  // not depend on tombstones.
   'gc_grace_seconds = 864000',
   // Query another replica when a read exceeds the p99 latency.
   "speculative_retry = '99p'",

@@ -1,6 +1,6 @@
 /**
- * The purge queue in a SQL store, which consists of replaced assignments. The rows are retained after a purge, because
- * they record which credentials are revoked.
+ * The purge queue in a SQL store: obsolete data that users left on Sync storage nodes. The queue consists of the
+ * replaced rows in `users`. They are retained after a purge, because they record which credentials are revoked.
  */
 
 import { sql } from 'kysely';

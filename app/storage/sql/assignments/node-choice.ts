@@ -1,4 +1,4 @@
-/** Chooses a storage node for a user, and tracks the free capacity of nodes. */
+/** Chooses a Sync storage node for a user, and tracks the free capacity of nodes. Each user occupies one slot. */
 
 import { sql, type Transaction } from 'kysely';
 import type { Tables } from '../schema.ts';

@@ -1,4 +1,7 @@
-/** Storage node operations in a SQL store. */
+/**
+ * Manages the list of Sync storage nodes in a SQL store. In Mozilla's column names, `backoff` means closed to new
+ * users.
+ */
 
 import { sql } from 'kysely';
 import type { AssignmentStore } from '../../assignment-ports.ts';
@@ -51,7 +54,8 @@ export function createNodeOperations({ connection: { database }, now }: SqlStore
         if (found === undefined) return 'unknown-node';
         await transaction
           .updateTable('nodes')
-          // Kysely skips undefined fields. After a capacity change, free slots are released on demand.
+          // Kysely skips undefined fields. A capacity change resets `available` to 0, and `chooseNode` refills it on
+          // demand.
           .set({ node, capacity, available: capacity && 0, backoff: asNumber(closed), downed: asNumber(down) })
           .where('id', '=', found.id)
           .execute();
@@ -94,6 +98,7 @@ export function createNodeOperations({ connection: { database }, now }: SqlStore
 
     recountNodes: ({ service, node }) =>
       inTransaction(async (transaction) => {
+        // When a single node is recounted, former users with unpurged data count toward its load.
         const counted = node === undefined ? sql`and users.replaced_at is null` : sql``;
         await transaction
           .updateTable('nodes')

@@ -1,4 +1,4 @@
-/** Reads a user's assignment, node and service from a SQL store in one query. */
+/** Reads a user's Sync storage node assignment from a SQL store in one query. */
 
 import { type CompiledQuery, sql, type Transaction } from 'kysely';
 import { RETIRED_GENERATION } from '../../../domain/assignments/decide-user.ts';
@@ -7,7 +7,10 @@ import type { SqlConnection } from '../dialect/dialect.ts';
 import type { Database, Tables } from '../schema.ts';
 import { withStoreErrors } from '../unavailable.ts';
 
-/** Maximum rows read per user: the current row, and older rows whose client states must be rejected. */
+/**
+ * Maximum rows read per user: the current row, and older rows whose client states (hashes of former encryption keys)
+ * must be rejected.
+ */
 const ROWS_MAX = 100;
 
 /** Creates a reader on an open connection. Closing the reader closes the connection. */
@@ -55,7 +58,7 @@ function foundUser(rows: readonly UserRow[]): FoundUser {
   const generation = BigInt(current.generation ?? 0);
   const { uid, node, client_state: clientState } = current;
   const isRevoked = (current.created_at ?? 0) <= (current.revoked_before ?? -1);
-  // A retired user's last row is also marked as replaced, but still has the valid node.
+  // The last row of a retired (permanently blocked) user is marked as replaced, but still counts as current.
   const isCurrent = current.replaced_at === null || generation === RETIRED_GENERATION;
   const oldClientStates = older.map(({ client_state }) => client_state ?? '').filter((state) => state !== clientState);
   return {

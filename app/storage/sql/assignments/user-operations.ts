@@ -1,4 +1,7 @@
-/** Operations on a user's assignment in a SQL store. */
+/**
+ * Assigns users to Sync storage nodes in a SQL store. `seen` is the assignment that the caller read, and the outcome
+ * `moved` means that it has changed since.
+ */
 
 import { sql, type Transaction } from 'kysely';
 import { RETIRED_GENERATION, type UserClaims } from '../../../domain/assignments/decide-user.ts';
@@ -158,6 +161,7 @@ async function insertUser(transaction: Transaction<Tables>, { user, claims, plac
   await transaction
     .insertInto('users')
     .values({
+      // The time-based minimum prevents uids from being reused after a restore from backup.
       uid: sql`max(${leastUid(now)}, 1 + coalesce((select seq from sqlite_sequence where name = 'users'), 0))`,
       service: place.service,
       email: user.email,

@@ -20,9 +20,9 @@ export interface SqlConnection {
 
 export interface SqlStoreContext {
   readonly connection: SqlConnection;
-  /** The region of the events. */
+  /** The region under which account events are stored. */
   readonly region: string;
-  /** The host in `UID@HOST`, the address by which services know our accounts. */
+  /** The host in `UID@HOST`, the identifier by which token servers know our accounts. */
   readonly accountsHost: string;
   /** ms since the epoch */
   readonly now: () => number;

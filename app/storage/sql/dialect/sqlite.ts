@@ -110,7 +110,8 @@ function openForReading(file: string): DatabaseSync {
 function openForWriting(file: string): DatabaseSync {
   const sqlite = new DatabaseSync(file, { timeout: WRITER_BUSY_TIMEOUT_MS });
   try {
-    // Under root, SQLite gives its -wal and -shm files the owner of the database.
+    // When running as root, give the file to the directory's owner. SQLite then gives its -wal and -shm files the same
+    // owner.
     handOver(file, ownerOfFolder(dirname(file)));
     // With FULL, an acknowledged write survives a host crash as well as a process crash.
     sqlite.exec(`PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; PRAGMA journal_size_limit = ${WAL_SIZE_LIMIT_BYTES};

@@ -1,4 +1,7 @@
-/** Adds the email spelling with which an account's password was verified. */
+/**
+ * Adds the exact form (spelling) of the email address with which an account's password was verified. Clients derive
+ * keys from that form.
+ */
 
 import type { Kysely } from 'kysely';
 

@@ -1,4 +1,7 @@
-/** Records what issued a credential, and deletes the messages of devices that no longer exist. */
+/**
+ * Adds columns that link a session or refresh token to the credential that issued it. Also deletes the queued messages
+ * of devices that no longer exist.
+ */
 
 import { type Kysely, sql } from 'kysely';
 

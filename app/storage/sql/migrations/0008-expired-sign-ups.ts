@@ -1,4 +1,4 @@
-/** An index that finds unverified accounts by age, for pruning. */
+/** Adds an index that finds unverified accounts by age, so that expired sign-ups can be pruned. */
 
 import type { Kysely } from 'kysely';
 

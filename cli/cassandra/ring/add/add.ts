@@ -56,8 +56,10 @@ export async function addNodes(context: OperationContext): Promise<readonly stri
     for (const { name } of plan.dataCentres) await repairRegion(name, context);
   }
   for (const { name } of plan.dataCentres) await addReplicas(context, name, () => repairRegion(name, context));
-  // Stale data would reappear if a node later regained its old ranges. The last node to join gave up no ranges.
+  // Delete the data of ranges that moved to the new nodes. It would otherwise reappear, stale, if a node later regained
+  // those ranges. The last node to join gave up no ranges.
   for (const node of plan.nodes) if (node !== newNodes.at(-1)) await rewriteSstables(node, 'cleanup', context);
+  // Clear the resume state.
   await lock?.record('');
   return newNodes.map(({ name }) => name);
 }

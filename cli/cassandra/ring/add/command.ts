@@ -1,4 +1,7 @@
-/** `picl-idp ring add`: lists the planned nodes that have not joined, and adds them after confirmation. */
+/**
+ * `picl-idp ring add`: lists the configured Cassandra nodes that have not joined the cluster, and adds them after
+ * confirmation.
+ */
 
 import { type OperationOptions, runOperation, type Terminal } from '../operation.ts';
 import { addNodes, findNewNodes } from './add.ts';

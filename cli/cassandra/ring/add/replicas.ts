@@ -12,7 +12,10 @@ import { SYSTEM_KEYSPACES } from '../../../../app/cassandra/admin/steps/system-k
 import { awaitAgreement } from '../../../../app/storage/cassandra/schema-agreement.ts';
 import type { OperationContext } from '../operation.ts';
 
-/** Returns the keyspaces that have fewer replicas in the data center than planned, with their current replication. */
+/**
+ * Returns the keyspaces that have fewer replicas in the data center than planned. `has` is a keyspace's current
+ * replication in all data centers.
+ */
 async function findUnderReplicated({ plan, session }: OperationContext, dataCentre: string) {
   const wanted = new Map<string, Replication>([
     ...SYSTEM_KEYSPACES.map((name) => [name, systemReplication(plan)] as const),
@@ -35,8 +38,9 @@ export async function hasReplicas(session: Pick<CqlSession, 'read'>, dataCentre:
 }
 
 /**
- * After one replica is added, every new quorum still overlaps every old one, so the empty replica hides no data. That
- * may not hold for two, so each replica is repaired before the next is added.
+ * Adds replicas until the data center has the planned number. After one replica is added, every new quorum still
+ * overlaps every old quorum, so the empty replica hides no data. That may not hold for two empty replicas, so each is
+ * repaired before the next is added.
  * @param fill repairs the data center.
  */
 export async function addReplicas(

@@ -1,4 +1,6 @@
-/** `picl-idp ring remove`: permanently removes a node or a lost region, after confirmation. */
+/**
+ * `picl-idp ring remove`: permanently removes a Cassandra node or a lost region from the cluster, after confirmation.
+ */
 
 import { servingRegions } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import { ClusterRefused } from '../../../../app/cassandra/admin/gate.ts';
@@ -59,7 +61,8 @@ function planRegionRemoval(region: string, options: OperationOptions, context: C
       "These nodes must never start on their old volumes. Delete the region's VPC peering from the surviving side before AWS restores the region.",
     ],
     summary: () => ({ dryRun: options.dryRun, region }),
-    // The cluster may have no global quorum, and all other commands refuse to run while these nodes are down.
+    // The lock needs a global quorum, which may be missing. Skipping it is safe, because all other commands refuse to
+    // run while these nodes are down.
     skipLock: true,
     downNodes: lost,
     run: (context) => removeRegion(region, context),

@@ -1,4 +1,7 @@
-/** Permanently removes a node, a witness or a lost region from the Cassandra cluster. */
+/**
+ * Permanently removes a node, a witness (the single node of a tie-breaker region) or a lost region from the Cassandra
+ * cluster.
+ */
 
 import {
   KEYSPACES,
@@ -39,7 +42,10 @@ export async function removeNode(node: PlannedNode, context: OperationContext): 
   await lock?.record('');
 }
 
-/** @throws ClusterRefused unless the region is fenced, all its nodes are down, and all other nodes are healthy. */
+/**
+ * @throws ClusterRefused unless the region is fenced (declared lost), all its nodes are down, and all other nodes are
+ * healthy.
+ */
 export async function removeRegion(region: string, context: OperationContext): Promise<void> {
   const { plan, hosts, session } = context;
   const lost = plan.nodes.filter(({ dataCentre }) => dataCentre === region);
@@ -83,6 +89,7 @@ function leave(
     waitForCondition({ what: `remove ${node.name}`, msMax: LEAVE_MS_MAX, clock, onWaiting }, async () => {
       const views = await Promise.all(others.map((one) => hosts.ask(one, 'status')));
       if (!views.some(({ members }) => members.includes(node.address))) return undefined;
+      // `leave` is nodetool decommission, and `forget` is nodetool removenode.
       const { state } = isAlive
         ? await hosts.ask(node, 'leave')
         : await hosts.ask(other, 'forget', { address: node.address });

@@ -1,4 +1,4 @@
-/** `picl-idp ring repair`: runs a full repair and prints its progress. */
+/** `picl-idp ring repair`: runs a full Cassandra repair and prints its progress. */
 
 import type { ClusterPlan, PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import type { Endpoint, Output } from '../../../../app/cli/options.ts';
@@ -12,11 +12,11 @@ export interface RepairOptions {
   readonly ring?: string;
   readonly contact?: Endpoint;
   readonly node?: string;
-  /** Skips what was repaired manually since this time, in ms. */
+  /** The start time of an interrupted repair, in ms. Keyspaces that were repaired manually since then are skipped. */
   readonly begun?: number;
 }
 
-/** @throws the errors of `runOperation` and `repairRing`. */
+/** @throws the errors of `runOperation` and `repairCluster`. */
 export async function repairAndPrint(
   environment: string | undefined,
   options: RepairOptions,

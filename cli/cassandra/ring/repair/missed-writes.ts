@@ -1,6 +1,6 @@
 /**
- * Counts the writes that a node missed because of dropped hints. Peers' counters reset only on restart, so each repair
- * records the counts that it covered.
+ * Counts the writes that a Cassandra node missed because its peers dropped hints. A peer's counter (`hintsNotKept`)
+ * resets only on restart, so each repair records the counts that it covered (`hintsMadeUp`).
  */
 
 import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
@@ -19,7 +19,7 @@ export function droppedHintsFor(
   );
 }
 
-/** Returns the highest count on any one peer since the node's last manual repair started. */
+/** Returns the most hints that any one peer has dropped for the node since its last manual repair started. */
 export function missedWritesOf({ node, overview }: NodeReport, reports: readonly NodeReport[]): number {
   const counted = Object.entries(droppedHintsFor(node, reports));
   return Math.max(0, ...counted.map(([counter, count]) => count - (overview?.hintsMadeUp?.[counter] ?? 0)));

@@ -9,7 +9,7 @@ import { surveyNodes } from '../survey.ts';
 import { droppedHintsFor } from './missed-writes.ts';
 import { type RepairQuery, repairedSince } from './repaired-since.ts';
 
-/** Claims come first, because they determine who can sign in. */
+/** `picl_claims` comes first, because its account rows determine who can sign in. */
 const REPAIRED_KEYSPACES = ['picl_claims', 'picl', 'system_auth', 'system_distributed'];
 /** A region that was down for days has a lot of data to receive. */
 const KEYSPACE_MS_MAX = 12 * 3_600_000;
@@ -21,7 +21,8 @@ const MAX_POLL_MS = 15_000;
 /** The polling delay adds at most 20% to a repair's duration. */
 const POLL_BACKOFF = 1.2;
 /**
- * One dropped message fails the entire repair, and Cassandra drops messages if gossip changes while it serializes them.
+ * Attempts per keyspace. A repair can fail on a healthy cluster: Cassandra drops a message if gossip changes while it
+ * serializes the message, and one dropped message fails the entire repair.
  */
 const ATTEMPTS_MAX = 3;
 /** This wait reason is not printed, because the start of the repair was already reported. */
@@ -65,6 +66,7 @@ export async function repairCluster(context: RepairContext): Promise<void> {
     const { keyspaces } = await hosts.ask(node, 'status');
     for (const keyspace of REPAIRED_KEYSPACES.filter((name) => keyspaces.includes(name)))
       await repairKeyspace(node, keyspace, context);
+    // Record the time of the repair for the node's metrics.
     if (context.withoutAway !== true) await hosts.ask(node, 'repair-note');
     onProgress({ node: node.name, keyspace: undefined, state: 'done' });
   }
@@ -123,6 +125,7 @@ async function tryRepair(
   { hosts, waits }: { readonly hosts: ClusterHosts; readonly waits: Parameters<typeof waitForCondition>[0] },
 ): Promise<string | undefined> {
   const { number, startedAt } = await hosts.ask(node, 'repair-begin', request);
+  // Repair number 0 means that there are no other replicas.
   if (number === 0) return undefined;
   let failure: string | undefined;
   await waitForCondition(waits, async () => {

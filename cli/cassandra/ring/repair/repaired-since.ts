@@ -6,12 +6,16 @@ export interface RepairQuery {
   readonly keyspace: string;
   /** Address of the repair coordinator. */
   readonly address: string;
+  /** `own`: every range that the node replicates. `primary`: only its primary ranges. */
   readonly ranges: 'own' | 'primary';
   /** In ms. */
   readonly since: number;
 }
 
-/** Returns the state of the matching manual repairs that started after `since`. */
+/**
+ * Returns the state of the matching manual repairs that started after `since`. `not` means that none succeeded or is
+ * running.
+ */
 export async function repairedSince(
   session: Pick<CqlSession, 'read'>,
   { keyspace, address, ranges, since }: RepairQuery,

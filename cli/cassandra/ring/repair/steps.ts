@@ -1,4 +1,4 @@
-/** Repair steps that the other `ring` commands use. */
+/** Cassandra repair steps that several `picl-idp ring` commands share. */
 
 import { type ClusterPlan, type PlannedNode, servingRegions } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import type { CqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
@@ -51,7 +51,7 @@ export function repairAll(context: RepairStepContext, lost: readonly PlannedNode
   });
 }
 
-/** Returns the nodes of one rack that has lost none. Together they hold one replica of every row. */
+/** Returns the nodes of a rack that has no lost node. Together they hold one replica of every row. */
 function findIntactRack(plan: ClusterPlan, lost: readonly PlannedNode[]): readonly PlannedNode[] {
   const serving = plan.nodes.filter(({ dataCentre }) => servingRegions(plan).includes(dataCentre));
   const racks = Map.groupBy(serving, ({ dataCentre, rack }) => `${dataCentre} ${rack}`);

@@ -1,4 +1,4 @@
-/** `picl-idp ring replace`: rebuilds a node that lost its data, after confirmation. */
+/** `picl-idp ring replace`: rebuilds a Cassandra node that lost its data, after confirmation. */
 
 import { findNode } from '../find-node.ts';
 import { type OperationOptions, runOperation, type Terminal } from '../operation.ts';

@@ -28,7 +28,7 @@ const STAGES = ['pre-repair', 'streaming', 'post-repair'] as const;
 type Stage = (typeof STAGES)[number];
 
 /**
- * Resumable: progress is derived from the resume state and the node's volume.
+ * Resumable: progress is derived from the stage stored in the operator lock and from the node's volume.
  * @throws ClusterRefused if another node is unhealthy or this node still has data; GateClosed on a timeout.
  */
 export async function replaceNode(context: ReplaceContext): Promise<void> {
@@ -61,8 +61,9 @@ export async function replaceNode(context: ReplaceContext): Promise<void> {
   await lock?.record('');
 }
 
-/** The resume state may be months old, and the node may have lost its data again since. */
+/** Whether the node has lost its data again since the interrupted run, which may be months ago. */
 async function isLostAgain({ node, newVolume, hosts }: ReplaceContext): Promise<boolean> {
+  // Without a join mode, `admit` only reads the volume's state.
   const volume = await hosts.admit(node).catch(() => undefined);
   if (volume === 'empty') return true;
   return newVolume && volume !== 'joining' && (await describeUnhealthy(hosts, [node])) !== undefined;

@@ -1,6 +1,7 @@
 /**
- * Restores all nodes from one backup set. Old and restored nodes never run together, because the old ones would
- * replicate the changes being undone.
+ * Restores all Cassandra nodes from one set of snapshots. Old and restored nodes never run together, because the old
+ * nodes would replicate the changes that the restore is undoing.
+ * A restored volume is at the stage `waits` until its node is admitted (allowed to start), and then at `restore-ring`.
  */
 
 import type { ClusterPlan, PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
@@ -15,8 +16,8 @@ import { isAtStage, prepareVolumes, type RestoreState, readRestoreState, switchV
 
 export interface RestoreContext extends StepContext {
   /**
-   * Locks services out of the old cluster. `wasClosed` means that one region already has its restored volumes and
-   * cannot be queried.
+   * Locks services out of the old cluster. `wasClosed` means that an interrupted run already did this and switched a
+   * region to restored volumes, so that region cannot be queried.
    */
   readonly close: (how: { readonly wasClosed: boolean }) => Promise<void>;
   /** Reopens the restored cluster once all its nodes are up. */
@@ -68,7 +69,8 @@ async function switchVolumes(backups: BackupSet['backups'], context: RestoreCont
   const usesOtherBackup = seen.some(
     ({ volume, backup }) => volume.stage === 'restore-ring' && volume.backup !== backup?.id,
   );
-  // The first node is admitted only when all have their volumes.
+  // No node is admitted until all nodes have their new volumes, so one admitted node shows that an earlier run
+  // completed the switch.
   const hasStarted = !usesOtherBackup && seen.some(({ volume }) => volume.stage === 'restore-ring');
   const regionsWith = (matches: (volume: RestoreState) => boolean) =>
     context.plan.dataCentres.filter(
@@ -80,9 +82,9 @@ async function switchVolumes(backups: BackupSet['backups'], context: RestoreCont
   const lacking = seen.filter(({ volume, backup }) =>
     hasStarted ? backup !== undefined && volume.backup !== backup.id : !isAtStage(volume, backup, 'waits'),
   );
-  // First, so that the cluster keeps serving if any volume cannot be created.
+  // Create all volumes before stopping any node, so that the cluster keeps serving if a volume cannot be created.
   await prepareVolumes(lacking, context);
-  // Otherwise an earlier run has closed the old cluster, and too few of its nodes remain to query.
+  // Skip this if an earlier run has closed the old cluster and too few of its nodes remain to query.
   if (!hasStarted && (mayServe || !seen.some(({ volume }) => volume.stage === 'waits')))
     await context.close({ wasClosed: regionsWith(({ stage }) => stage === 'waits').length > 0 });
   await Promise.all(lacking.map(({ node, backup }) => switchVolume(node, backup, context)));

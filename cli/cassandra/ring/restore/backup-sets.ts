@@ -1,4 +1,7 @@
-/** Groups the nodes' snapshots into backup sets. AWS Backup takes a night's snapshots separately, within one hour. */
+/**
+ * Groups the snapshots of Cassandra nodes into backup sets, each with at most one snapshot per node. AWS Backup takes a
+ * night's snapshots separately, within one hour.
+ */
 
 import { type ClusterPlan, servingRegions } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import { ClusterRefused } from '../../../../app/cassandra/admin/gate.ts';

@@ -1,4 +1,7 @@
-/** `picl-idp ring restore`: lists backups, or restores a node or the cluster after confirmation. */
+/**
+ * `picl-idp ring restore`: lists backups, or restores a Cassandra node or the cluster after confirmation. A cluster
+ * restore replays each region's journal, which records the deletions and password changes that it must not undo.
+ */
 
 import { servingRegions } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import { ClusterRefused } from '../../../../app/cassandra/admin/gate.ts';
@@ -25,6 +28,7 @@ export interface RestoreOptions extends OperationOptions {
   readonly backup?: string;
   readonly node?: string;
   readonly all: boolean;
+  /** Restores even if a journal is incomplete. */
   readonly thoughUnrecorded: boolean;
 }
 

@@ -1,4 +1,8 @@
-/** Checks the regions' journals for gaps, and appends the last events that dbwriters had not yet written. */
+/**
+ * Checks and completes the regions' journals for `ring restore` and `ring status`. A journal records the account
+ * changes that a restore must not undo. The dbwriter service copies them to the journal from the event feed in
+ * Cassandra.
+ */
 
 import { explain } from '../../../../app/cli/explain.ts';
 import { DAY_MS } from '../../../../app/platform/durations.ts';
@@ -13,9 +17,9 @@ import type { ClusterTarget } from '../../cluster/target.ts';
 import type { NodeProblem } from '../status/needs.ts';
 import { withStore } from './operator-store.ts';
 
-/** Dbwriters write a heartbeat every five minutes. */
+/** A journal is stale after this long without a heartbeat entry. Dbwriters write one every five minutes. */
 const STALE_AFTER_MS = 3_600_000;
-/** Dbwriters can fill a gap from the event feed, which retains a month. */
+/** The longest gap in a journal that dbwriters can fill from the event feed, which retains a month. */
 const MAX_GAP_MS = 28 * DAY_MS;
 const EVENTS_AT_ONCE = 500;
 
@@ -25,13 +29,16 @@ interface Summary {
   /** Both counts are of distinct accounts. */
   readonly deletions: number;
   readonly passwords: number;
-  /** The journal starts after `from`, perhaps because it replaced a lost one. Only the feed has the earlier events. */
+  /**
+   * The journal starts after the requested time, perhaps because it replaced a lost journal. Only the feed has the
+   * earlier events.
+   */
   readonly isYounger: boolean;
 }
 
 /**
- * Summarizes a journal from the time `from`, in ms. @returns undefined if it has a gap that the feed can no longer
- * fill.
+ * Summarizes a journal from the time `from`, in ms.
+ * @returns undefined if the journal has a gap that the feed can no longer fill.
  */
 export async function readSummary(
   place: string,

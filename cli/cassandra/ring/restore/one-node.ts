@@ -1,6 +1,8 @@
 /**
- * Restores one node into a running cluster. The node has lost its recent writes and Paxos promises, so it is repaired
- * before it joins.
+ * Restores one Cassandra node from a snapshot into a running cluster. The node has lost its recent writes and Paxos
+ * promises, so it is repaired before it joins.
+ * The node starts isolated from its peers. The node command `restore-meet` lifts the isolation, and `restore-look`
+ * reads the restore state of the volume.
  */
 
 import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
@@ -32,7 +34,7 @@ export async function restoreNode(node: PlannedNode, backup: Backup, context: Op
   await requireHealthyPeers(others, { ...context, name });
   const repaired = `restore:repaired:${name}:${backup.id}` as const;
   const volume = await readRestoreState(node, context);
-  // Also check health, because a node that has just joined may still have its join mode.
+  // Also check health, because the volume of a node that has just joined may still be at the stage `restore-node`.
   const isUnjoined =
     isAtStage(volume, backup, 'restore-node') && (await describeUnhealthy(hosts, [node])) !== undefined;
   // Repair again if the node has not joined, because the recorded repair could be arbitrarily old.

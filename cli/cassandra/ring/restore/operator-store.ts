@@ -1,6 +1,6 @@
 /**
- * Opens the dbwriters' store over the operator's connection, for use while services are locked out. It decrypts no
- * account data.
+ * Opens the account store over the operator's CQL connection, for use during a restore while services are locked out.
+ * It decrypts no account data.
  */
 
 import { connectAsOperator } from '../../../../app/cassandra/admin/cql-session.ts';

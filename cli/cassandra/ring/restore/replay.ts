@@ -1,4 +1,7 @@
-/** Applies journal entries to restored accounts. Replay is idempotent and independent of order. */
+/**
+ * Reapplies the deletions, verifications and password changes from the journal to accounts that were restored from a
+ * backup. Replay is idempotent and independent of order.
+ */
 
 import type { JournalEntry } from '../../../../app/storage/journal/entries.ts';
 import type { AccountStore } from '../../../../app/storage/ports.ts';
@@ -15,7 +18,8 @@ interface ReplayDeps {
 export type Replayed = 'deleted' | 'verified' | 'mustReset';
 
 /**
- * @returns the change made, or undefined if the backup already has it or lacks the account. @throws StoreUnavailable
+ * @returns the change made, or undefined if the backup already has the change or lacks the account.
+ * @throws StoreUnavailable
  */
 export async function replayEntry(
   entry: JournalEntry,
@@ -49,8 +53,9 @@ export async function replayEntry(
     case 'passwordChange': {
       const { generation, keysChangedAt, verifierVersion, sealedSecrets, authSalt } = account;
       if (generation >= entry.generation || authSalt === FORCED_RESET_SALT) return undefined;
-      // Keep the generation, because the encryption of the keys depends on it. Nothing is signed for the account until
-      // a reset assigns a new, time-based generation.
+      // The journal does not have the new password, so invalidate the old one and force a reset. Keep the generation
+      // (the password version), because the encryption of the keys depends on it. Nothing is signed for the account
+      // until the reset assigns a new, time-based generation.
       const password = { generation, keysChangedAt, verifierVersion, sealedSecrets, authSalt: FORCED_RESET_SALT };
       return (await store.setPassword(account, { seenGeneration: generation, password, events })) === 'set'
         ? 'mustReset'

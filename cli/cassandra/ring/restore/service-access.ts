@@ -1,6 +1,6 @@
 /**
- * The CQL steps of a full restore: lock services out of the old cluster, and reopen the restored one after reapplying
- * revocations.
+ * The CQL steps of a full-cluster restore: lock services out of the old cluster, and reopen the restored cluster after
+ * replaying the journals (the account changes that a restore must not undo).
  */
 
 import { type CqlSession, openCqlSession } from '../../../../app/cassandra/admin/cql-session.ts';
@@ -22,7 +22,10 @@ import { completeJournals } from './journals.ts';
 import { withStore } from './operator-store.ts';
 import { type Replayed, replayEntry } from './replay.ts';
 
-/** Nodes cache permissions for 10 s, and the feed delays an event by 15 s. */
+/**
+ * How long after revoking permissions the last account event can appear. Nodes cache permissions for 10 s, and the
+ * event feed delays an event by 15 s.
+ */
 const LAST_EVENT_MS = 27_000;
 /** Allows for nodes that have just started, and for the load balancer's health checks. */
 const RETRY_TIMEOUT_MS = 300_000;
@@ -140,7 +143,8 @@ function replayJournal(
         entries += 1;
         if (entries % REPORT_EVERY === 0) onWaiting(`${entries} entries so far`);
       });
-      // Generations are timestamps. New ones must exceed any that a dbwriter with a fast clock issued.
+      // A generation is the time at which a password was set. New generations must exceed any that a host with a fast
+      // clock issued.
       if (highest > clock.now()) {
         onWaiting('the clock has not reached the highest generation yet');
         await clock.sleep(Math.min(highest - clock.now(), MAX_CLOCK_LEAD_MS));

@@ -1,4 +1,8 @@
-/** Creates, switches and inspects node volumes during a restore. Each volume records its restore stage. */
+/**
+ * Creates, switches and inspects the volumes of Cassandra nodes during a restore. Each volume records its restore
+ * stage, which the node command `restore-look` reads. A node on a restored volume `waits` until it is admitted (allowed
+ * to start).
+ */
 
 import { type ClusterHosts, CommandUnknown } from '../../../../app/cassandra/admin/cluster-hosts.ts';
 import type { PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
@@ -60,7 +64,8 @@ export function switchVolume(node: PlannedNode, backup: Backup | undefined, cont
   const { hosts, clock } = context;
   const step = backup === undefined ? STEPS.attachEmpty(node.name) : STEPS.attachBackup(node.name, backup.id);
   return runStep(step, context, async (onWaiting) => {
-    // The launch template may have an older release. Check the next instance before it gets the backup.
+    // The next instance may run an older release, which would serve the backup's stale data immediately. Launch and
+    // check that instance before attaching the backup.
     if (!(await hosts.machine(node)).isCurrent) {
       await hosts.renew(node);
       await waitForCondition({ what: step.title, msMax: INSTANCE_TIMEOUT_MS, clock, onWaiting }, async () =>

@@ -1,4 +1,7 @@
-/** `picl-idp ring roll`: lists the nodes that need a restart, and restarts them after confirmation. */
+/**
+ * `picl-idp ring roll`: lists the Cassandra nodes that need a restart, and restarts them one at a time after
+ * confirmation.
+ */
 
 import type { ClusterPlan } from '../../../../app/cassandra/admin/cluster-plan.ts';
 import { StoreUnavailable } from '../../../../app/storage/errors.ts';
@@ -10,7 +13,7 @@ import { type RollSelection, restartReason, selectNodes } from './selection.ts';
 export interface RollOptions extends OperationOptions {
   readonly node?: string;
   readonly all: boolean;
-  /** In ms. */
+  /** Also restarts nodes that started before this time, in epoch ms. */
   readonly startedBefore?: number;
 }
 

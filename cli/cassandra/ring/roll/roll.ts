@@ -1,4 +1,7 @@
-/** Rolling restart. Each node must rejoin, be seen by all peers and receive its hints before the next one stops. */
+/**
+ * Rolling restart of the Cassandra cluster. Each node must rejoin, be seen by all peers and receive its hints before
+ * the next node stops.
+ */
 
 import type { ClusterHosts } from '../../../../app/cassandra/admin/cluster-hosts.ts';
 import type { ClusterPlan, PlannedNode } from '../../../../app/cassandra/admin/cluster-plan.ts';
@@ -139,7 +142,10 @@ async function waitForHints({ plan, hosts, clock, onProgress }: RollContext, nod
   });
 }
 
-/** An open hint file is not listed as pending for a node, but it does count toward the bytes on disk. */
+/**
+ * A hint file that is still open is not listed under its target node, but does count toward the bytes on disk. Until
+ * the dispatch delay has passed, any stored bytes may therefore be hints for this node.
+ */
 function mayHaveHints(
   overview: NodeReport['overview'],
   { hostId, isSeen }: { readonly hostId: string; readonly isSeen: boolean },

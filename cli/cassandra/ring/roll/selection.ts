@@ -11,7 +11,10 @@ export interface RollSelection {
   readonly startedBefore?: number | undefined;
 }
 
-/** The witness goes first, so that a bad image fails where it serves no clients. The rest follow by region and rack. */
+/**
+ * The witness (the tie-breaker node) restarts first, so that a bad image fails where it serves no clients. The other
+ * nodes follow by region and rack.
+ */
 function rollOrder({ dataCentres, nodes }: ClusterPlan): readonly PlannedNode[] {
   const witnesses = dataCentres.filter(({ holds }) => holds === 'claims');
   const serving = dataCentres.filter(({ holds }) => holds === 'everything');

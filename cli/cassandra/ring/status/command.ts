@@ -53,6 +53,10 @@ function newestOf(backups: readonly Backup[] | undefined): ReportedNode['backupA
   return backups && (backups.length === 0 ? null : Math.max(...backups.map(({ at }) => at)));
 }
 
+/**
+ * In the `--json` format, `ring` is the cluster name, `well` means healthy, `machine` is the instance, and `needs`
+ * lists the problems.
+ */
 function toJsonReport(ring: string, reports: readonly ReportedNode[], needs: readonly NodeProblem[]) {
   const nodes = reports.map(({ node, machine, overview, fault, backupAt }) => ({
     name: node.name,

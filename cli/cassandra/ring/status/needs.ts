@@ -1,4 +1,7 @@
-/** Finds the node problems that need an operator, each with the command or runbook entry that fixes it. */
+/**
+ * Finds the Cassandra node problems that `picl-idp ring status` reports, each with the command or runbook entry that
+ * fixes it.
+ */
 
 import { CERTIFICATE_DAYS_MIN, REPAIR_DAYS_MAX, VOLUME_PERCENT_MAX } from '../../../../app/cassandra/node/config.ts';
 import { HOUR_MS } from '../../../../app/platform/durations.ts';
@@ -11,7 +14,7 @@ export interface NodeProblem {
   readonly remedy: string;
 }
 
-/** Backups are daily, and one may take some hours. */
+/** Maximum age of a node's latest backup. Backups run daily, and may take several hours. */
 export const BACKUP_HOURS_MAX = 36;
 
 export interface ReportedNode extends NodeReport {
@@ -19,7 +22,7 @@ export interface ReportedNode extends NodeReport {
   readonly backupAt?: number | null | undefined;
 }
 
-/** @param named the arguments that select the cluster: `prod`, or `--ring FILE`. */
+/** `named` holds the command-line arguments that select the cluster: `prod`, or `--ring FILE`. */
 export function findNodeProblems(
   reports: readonly ReportedNode[],
   { named, now }: { readonly named: string; readonly now: number },

@@ -1,5 +1,6 @@
 /**
- * `picl-idp ring upgrade`: explains the steps and rollback limits of a major upgrade, and runs it after confirmation.
+ * `picl-idp ring upgrade`: explains the steps and rollback limits of a major Cassandra upgrade, and runs the upgrade
+ * after confirmation.
  */
 
 import { type OperationOptions, runOperation, type Terminal } from '../operation.ts';
@@ -19,6 +20,7 @@ export function upgradeAndPrint(
     const nodes = reports.map(({ node, machine, overview }) => ({
       name: node.name,
       version: overview?.status?.releaseVersion ?? null,
+      // Whether the node still needs an instance from the new launch template.
       waits: machine?.isCurrent === false,
     }));
     const due = nodes.filter(({ waits }) => waits).length;

@@ -29,7 +29,8 @@ export async function upgradeCluster(context: OperationContext, backups: Backups
   if (!isMixed(serving) && reports.some(({ machine }) => machine?.isCurrent === false)) {
     requireBackups(backups, clock.now());
     await requireHealthy(plan.nodes, context, 'the upgrade restarts all nodes');
-    // Repairs cannot run while versions are mixed. Repairing now leaves a week to finish.
+    // Repairs cannot run while versions are mixed. Repairing now leaves a week to finish the upgrade before the next
+    // repair is overdue.
     if (!isMixed(reports)) await repairAll(context);
   }
   await runStep(STEPS.rollingRestart, context, async (onWaiting) => {
