@@ -12,7 +12,7 @@ import { expectOk, startGenerator } from './workers.ts';
 
 const FEW = 1000;
 const MANY = 1_000_000;
-/** The number of sessions with known tokens, spread across all accounts. */
+/** The number of sessions that the load signs requests with. They are spread evenly across the accounts. */
 const SIGNERS = 1000;
 const ROUNDS = 9;
 const SLICE_MS = 1000;
@@ -20,7 +20,7 @@ const CONNECTIONS = 10;
 
 export const accountsGrowth: BenchRow = {
   name: 'accounts.growth',
-  bar: 0.9,
+  targetRatio: 0.9,
   run: async (bench) => {
     const few = await startSeeded(bench, 'few', bench.count(FEW));
     const many = await startSeeded(bench, 'many', bench.count(MANY));
@@ -33,16 +33,18 @@ export const accountsGrowth: BenchRow = {
       const lookUp = { ...load, method: 'POST', path: '/v1/account/status', body, signers: [] } as const;
       const polls = expectOk(await meter.during(() => generator.run(poll)));
       const lookUps = expectOk(await meter.during(() => generator.run(lookUp)));
+      // The harmonic mean is the rate of an even mix of the two requests.
       return 2 / (1 / polls + 1 / lookUps);
     };
+    // Warm up both services.
     await measureRate(few);
     await measureRate(many);
     const result = await compareWithBaseline(bench, {
       rounds: ROUNDS,
-      bare: () => measureRate(few),
-      load: () => measureRate(many),
+      measureBaseline: () => measureRate(few),
+      measure: () => measureRate(many),
     });
-    return { ...result, unit: 'look-ups/s', processorMs: many.meter.perRequest() };
+    return { ...result, unit: 'look-ups/s', cpuMsPerRequest: many.meter.perRequest() };
   },
 };
 

@@ -1,4 +1,7 @@
-/** Baseline worker: plain Fastify routes with constant responses, to measure the framework's maximum throughput. */
+/**
+ * A baseline server for `npm run bench`. Its plain Fastify routes return constants, which shows the framework's maximum
+ * throughput.
+ */
 
 import cluster from 'node:cluster';
 import { once } from 'node:events';
@@ -8,7 +11,7 @@ import { handleParentRequests } from './parent-requests.ts';
 import { COLLECTION_NAMES } from './storage/records.ts';
 
 export interface BareRouteOptions {
-  /** @default one for each core */
+  /** The number of server processes. @default one per core */
   readonly processes?: number;
 }
 

@@ -1,4 +1,7 @@
-/** Baseline worker for signing: one minimal proxy per core in place of the webheads, and one minimal signer. */
+/**
+ * The baseline of the `sign.vs-services` benchmark. One minimal proxy per core replaces the public HTTP service, and
+ * one minimal signing process replaces the keysigner.
+ */
 
 import cluster from 'node:cluster';
 import { generateKeyPairSync, sign } from 'node:crypto';
@@ -19,6 +22,7 @@ if (cluster.isPrimary) {
     return { url: await start({ SIGNER: signer }) };
   });
 } else {
+  // A proxy receives the signer's URL in this variable. The process without the variable is the signer.
   const { SIGNER } = process.env;
   const app = fastify();
   app.post(PATH, SIGNER === undefined ? createSignHandler() : createProxyHandler(SIGNER));

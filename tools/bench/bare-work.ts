@@ -1,10 +1,11 @@
-/** Baseline worker: measures the host's raw RSA signing and scrypt throughput. */
+/** A baseline worker for `npm run bench`. It measures the host's raw RSA signing and scrypt throughput. */
 
 import { generateKeyPairSync, randomBytes, scrypt, sign } from 'node:crypto';
 import { handleParentRequests } from './parent-requests.ts';
 
 export interface BareWork {
   readonly kind: 'rsa' | 'scrypt';
+  /** How long to run. */
   readonly ms: number;
   /** Concurrent hashes. Signatures are always sequential. */
   readonly inFlight?: number;

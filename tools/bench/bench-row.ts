@@ -1,24 +1,25 @@
-/** The types of a benchmark (one row of the report), and the loop that compares it with its baseline. */
+/** The interface of a benchmark in `npm run bench`, and the loop that compares a measurement with its baseline. */
 
 import type { Workbench } from './workbench.ts';
 
 export interface BenchResult {
   readonly value: number;
   readonly unit: string;
-  /** The baseline: the same measurement without our code, in the same unit and the same run. */
-  readonly limit: number;
+  /** The reference measurement from the same run, in the same unit. It is 1 if the target is an absolute value. */
+  readonly baseline: number;
+  /** `value` relative to `baseline`. */
   readonly ratio: number;
   /** Additional measurements, one per output line. */
   readonly details?: readonly string[];
   /** CPU time per request in ms, by process. */
-  readonly processorMs?: Readonly<Record<string, number>>;
+  readonly cpuMsPerRequest?: Readonly<Record<string, number>>;
 }
 
 export interface BenchRow {
   readonly name: string;
-  /** The target for the ratio: a minimum, or a maximum if `atMost` is set. */
-  readonly bar: number;
-  readonly atMost?: boolean;
+  /** The target for the result's `ratio`. It is a minimum, unless `lowerIsBetter` is set. */
+  readonly targetRatio: number;
+  readonly lowerIsBetter?: boolean;
   /** Lists the prerequisites that this host lacks. */
   missing?(): readonly string[];
   run(bench: Workbench): Promise<BenchResult>;
@@ -26,10 +27,10 @@ export interface BenchRow {
 
 interface Slices {
   /** Takes one baseline measurement. */
-  readonly bare: () => Promise<number>;
+  readonly measureBaseline: () => Promise<number>;
   /** Takes one measurement of our code. */
-  readonly load: () => Promise<number>;
-  /** A brief run uses one round. */
+  readonly measure: () => Promise<number>;
+  /** The number of measurements. A smoke test (`--brief`) takes only one. */
   readonly rounds: number;
 }
 
@@ -39,22 +40,22 @@ interface Slices {
  */
 export async function compareWithBaseline(
   bench: Workbench,
-  { bare, load, rounds: wholeRounds }: Slices,
-): Promise<{ value: number; limit: number; ratio: number }> {
+  { measureBaseline, measure, rounds: wholeRounds }: Slices,
+): Promise<{ value: number; baseline: number; ratio: number }> {
   const rounds = bench.rounds(wholeRounds);
-  const samples: { value: number; limit: number; ratio: number }[] = [];
-  let before = await bare();
+  const samples: { value: number; baseline: number; ratio: number }[] = [];
+  let before = await measureBaseline();
   for (let round = 1; round <= rounds; round += 1) {
-    const value = await load();
-    const after = bench.isBrief ? before : await bare();
-    const limit = (before + after) / 2;
-    samples.push({ value, limit, ratio: value / limit });
-    bench.progress(`round ${round} of ${rounds}: ${(value / limit).toFixed(2)}`);
+    const value = await measure();
+    const after = bench.isBrief ? before : await measureBaseline();
+    const baseline = (before + after) / 2;
+    samples.push({ value, baseline, ratio: value / baseline });
+    bench.progress(`round ${round} of ${rounds}: ${(value / baseline).toFixed(2)}`);
     before = after;
   }
   return {
     value: median(samples.map(({ value }) => value)),
-    limit: median(samples.map(({ limit }) => limit)),
+    baseline: median(samples.map(({ baseline }) => baseline)),
     ratio: median(samples.map(({ ratio }) => ratio)),
   };
 }

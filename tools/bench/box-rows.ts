@@ -1,4 +1,7 @@
-/** Benchmarks of `npm start`: the time until it serves, the memory that it uses, and its latency while a service hangs. */
+/**
+ * Benchmarks of a box (the single-host deployment that `npm start` runs): startup time, memory use, and latency while a
+ * service hangs.
+ */
 
 import { spawn } from 'node:child_process';
 import { mkdtemp } from 'node:fs/promises';
@@ -20,22 +23,22 @@ const IDLE_MS = 5000;
 /** Memory of the idle process tree after one login. */
 export const boxMemory: BenchRow = {
   name: 'box.memory',
-  bar: 440,
-  atMost: true,
+  targetRatio: 440,
+  lowerIsBetter: true,
   run: async (bench) => {
     const { url, pid } = await bench.shared(startBox);
     const [signer] = await makeSigners(url, 1);
     await createAccountsClient({ url }).login({ email: signer?.email ?? '', password: BENCH_PASSWORD });
     await wait(bench.ms(IDLE_MS));
     const value = await memoryOfTree(pid);
-    return { value, limit: 1, ratio: value, unit: 'MB' };
+    return { value, baseline: 1, ratio: value, unit: 'MB' };
   },
 };
 
 export const boxReady: BenchRow = {
   name: 'box.ready',
-  bar: 3000,
-  atMost: true,
+  targetRatio: 3000,
+  lowerIsBetter: true,
   run: async (bench) => {
     const times: number[] = [];
     for (let start = 0; start < bench.rounds(STARTS); start += 1) {
@@ -44,15 +47,18 @@ export const boxReady: BenchRow = {
       if (!bench.isBrief) await stop();
     }
     const value = median(times);
-    return { value, limit: 1, ratio: value, unit: 'ms' };
+    return { value, baseline: 1, ratio: value, unit: 'ms' };
   },
 };
 
-/** The slowest response, 503s included, while the dbwriter, the keysigner or the stretcher hangs. */
+/**
+ * The slowest response, 503s included, while the dbwriter, the keysigner or the stretcher (the password hashing
+ * process) hangs.
+ */
 export const boxUnavailable: BenchRow = {
   name: 'box.unavailable',
-  bar: 2000,
-  atMost: true,
+  targetRatio: 2000,
+  lowerIsBetter: true,
   run: async (bench) => {
     const { url, pid } = await bench.shared(startBox);
     const account = { email: 'unavailable@example.org', password: BENCH_PASSWORD, preVerified: true };
@@ -77,7 +83,7 @@ export const boxUnavailable: BenchRow = {
       }
     }
     const value = Math.max(...times);
-    return { value, limit: 1, ratio: value, unit: 'ms' };
+    return { value, baseline: 1, ratio: value, unit: 'ms' };
   },
 };
 

@@ -1,6 +1,6 @@
 /**
- * Measures services' CPU time per request, which determines instance counts and is independent of other load on the
- * host.
+ * Measures the CPU time that each service spends per request in a benchmark. Unlike throughput, CPU time does not
+ * depend on other load on the host, so it is the basis for instance counts.
  */
 
 import { readFile } from 'node:fs/promises';
@@ -11,7 +11,7 @@ import type { Services } from './services.ts';
 const STRETCHER = /\bstretcher\.js\b/;
 
 export interface CpuMeter {
-  /** Runs a load, and accumulates its CPU time and response count. */
+  /** Runs a load, and adds its CPU time and its response count (`answered`) to the totals. */
   during<Report extends { readonly answered: number }>(load: () => Promise<Report>): Promise<Report>;
   /** CPU ms per request by role, over all loads. The password hashing process is listed separately as `stretcher`. */
   perRequest(): Readonly<Record<string, number>>;

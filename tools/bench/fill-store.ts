@@ -30,10 +30,10 @@ export async function fillStore(options: FillOptions): Promise<readonly FilledSe
   const usableEvery = Math.max(1, Math.floor(accounts / sessionsUsable));
   const usable: FilledSession[] = [];
   await insertInBulk({ file, count: accounts, progress }, (number, insert) => {
-    const made = number % usableEvery === 0 ? usableSession() : undefined;
+    const session = number % usableEvery === 0 ? usableSession() : undefined;
     insert('accounts', accountRow(number, now));
-    insert('sessions', sessionRow(number, { now, made }));
-    if (made !== undefined) usable.push(made.shown);
+    insert('sessions', sessionRow(number, { now, session }));
+    if (session !== undefined) usable.push(session.hawk);
   });
   return usable;
 }
@@ -43,7 +43,7 @@ export function filledEmail(number: number): string {
   return `filled${number}@example.org`;
 }
 
-/** Hashed keys are distributed over the indexes like real, random ones. */
+/** Returns a deterministic hash. Keys derived from it are spread over the database indexes like real, random keys. */
 function digest(kind: string, number: number): string {
   return createHash('sha256').update(`${kind} ${number}`).digest('hex');
 }
@@ -74,13 +74,13 @@ function accountRow(number: number, now: number): AccountRow {
 
 function sessionRow(
   number: number,
-  { now, made }: { now: number; made?: ReturnType<typeof usableSession> | undefined },
+  { now, session }: { now: number; session?: ReturnType<typeof usableSession> | undefined },
 ): Tables['sessions'] {
   const filler = digest('session', number);
   return {
     storedId: filler,
     sealedHawkKey: filler.repeat(2).slice(0, 96),
-    ...made?.stored,
+    ...session?.stored,
     uid: digest('account', number).slice(0, 32),
     generation: now,
     createdAt: now,
@@ -96,9 +96,10 @@ function sessionRow(
   };
 }
 
+/** Returns the columns to store for a working session, and the credentials that its client would hold. */
 function usableSession() {
   const { tokenId, hawkKey } = deriveToken('sessionToken', randomBytes(32));
   const id = tokenId.toString('hex');
   const stored = { storedId: storedTokenId(id), sealedHawkKey: sealHawkKey(hawkKey, id) };
-  return { stored, shown: { id, key: hawkKey.toString('hex') } };
+  return { stored, hawk: { id, key: hawkKey.toString('hex') } };
 }

@@ -17,6 +17,7 @@ export interface Load {
   /** Pre-signed requests to use round-robin instead of `signers`. */
   readonly ready?: readonly PresignedRequest[] | undefined;
   readonly connections: number;
+  /** How long to send requests. */
   readonly ms: number;
   /** Requests per second. If unset, each connection sends its next request as soon as it has a response. */
   readonly rate?: number | undefined;
@@ -34,6 +35,7 @@ export interface PresignedRequest {
 
 export interface LoadReport {
   readonly perSecond: number;
+  /** The number of responses received. */
   readonly answered: number;
   /** Response counts by status code. A 503 that lacks Retry-After is counted as `503 without retry-after`. */
   readonly statuses: Readonly<Record<string, number>>;
@@ -67,6 +69,7 @@ async function runLoad(load: Load): Promise<LoadReport> {
     return `authorization: ${writeHawkHeader({ id, ts, nonce, hash, mac })}\r\n`;
   };
 
+  // Latencies are recorded in microseconds.
   const histogram = build({ lowestDiscernibleValue: 1, highestTrackableValue: 120_000_000 });
   const statuses: Record<string, number> = {};
   let answered = 0;
@@ -128,6 +131,7 @@ function createResponseReader(socket: Socket): () => Promise<string> {
     buffered = buffered.slice(end);
     const { resolve } = waiting;
     waiting = undefined;
+    // The status code follows "HTTP/1.1 ".
     const status = head.slice(9, 12);
     resolve(status === '503' && !/^retry-after: \d+$/im.test(head) ? '503 without retry-after' : status);
   };

@@ -1,4 +1,6 @@
-/** Bulk-inserts rows into a new SQLite store, bypassing the much slower dbwriter commands. */
+/**
+ * Seeds a new SQLite store for a benchmark with bulk inserts, which are much faster than the service's own commands.
+ */
 
 import { DatabaseSync } from 'node:sqlite';
 import { openSqlite } from '../../app/storage/sql/dialect/sqlite.ts';

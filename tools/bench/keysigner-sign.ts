@@ -1,6 +1,6 @@
 /**
- * The `keysigner.sign` benchmark: one keysigner on one core with full request batches, compared with raw RSA on that
- * core.
+ * The `keysigner.sign` benchmark: compares the throughput of the signing service on one core with raw RSA signing on
+ * the same core.
  */
 
 import { availableParallelism } from 'node:os';
@@ -19,7 +19,10 @@ const WARM_UP_MS = 2500;
 const CONNECTIONS = 8;
 const ROUNDS = 9;
 
-/** A full batch, as a busy webhead sends it. Rejected requests would show up as a rate above raw RSA. */
+/**
+ * A full batch of signature requests, as sent under heavy load. If the keysigner rejected requests within the batch,
+ * the measured rate would exceed the raw RSA rate.
+ */
 const GROUP = JSON.stringify({
   requests: Array.from({ length: MAX_SIGNATURE_BATCH }, () => ({
     path: '/v1/certificates',
@@ -38,7 +41,7 @@ const GROUP = JSON.stringify({
 
 export const keysignerSign: BenchRow = {
   name: 'keysigner.sign',
-  bar: 0.75,
+  targetRatio: 0.75,
   run: async (bench) => {
     const services = await startServices(bench, { roles: ['keysigner'], core: CORE });
     const { current } = await readPairSecrets(services.secrets.webheadToKeysigner);
@@ -54,6 +57,7 @@ export const keysignerSign: BenchRow = {
         connections: bench.count(CONNECTIONS),
         ms: bench.ms(ms),
       });
+      // Convert the response count and the rate from batches to signatures.
       const { answered, perSecond } = report;
       return { ...report, answered: MAX_SIGNATURE_BATCH * answered, perSecond: MAX_SIGNATURE_BATCH * perSecond };
     };
@@ -61,9 +65,9 @@ export const keysignerSign: BenchRow = {
     const meter = createCpuMeter(services);
     const result = await compareWithBaseline(bench, {
       rounds: ROUNDS,
-      bare: async () => (await bareWork.run({ kind: 'rsa', ms: bench.ms(SLICE_MS) })).perSecond,
-      load: async () => expectOk(await meter.during(() => load(LOAD_MS))),
+      measureBaseline: async () => (await bareWork.run({ kind: 'rsa', ms: bench.ms(SLICE_MS) })).perSecond,
+      measure: async () => expectOk(await meter.during(() => load(LOAD_MS))),
     });
-    return { ...result, unit: 'signatures/s', processorMs: meter.perRequest() };
+    return { ...result, unit: 'signatures/s', cpuMsPerRequest: meter.perRequest() };
   },
 };

@@ -25,9 +25,10 @@ const CONNECTIONS = 10;
 const POLLS_PER_SECOND = 200;
 const FLOOD_POLL_MS = 8000;
 
+/** Compares login throughput with raw scrypt throughput on all cores. */
 export const login: BenchRow = {
   name: 'login',
-  bar: 0.85,
+  targetRatio: 0.85,
   run: async (bench) => {
     const services = await bench.shared(startServices);
     const url = services.url('webhead');
@@ -36,22 +37,22 @@ export const login: BenchRow = {
     const request = await buildLoginRequest(url, await makeSigners(url, 1));
     const load = (ms: number) => generator.run({ ...request, connections: 2 * CORES, ms: bench.ms(ms) });
     await load(WARM_UP_MS);
-    const bare = { kind: 'scrypt', ms: bench.ms(LOGIN_SLICE_MS), inFlight: 2 * CORES } as const;
+    const scryptWork = { kind: 'scrypt', ms: bench.ms(LOGIN_SLICE_MS), inFlight: 2 * CORES } as const;
     const meter = createCpuMeter(services);
     const result = await compareWithBaseline(bench, {
       rounds: LOGIN_ROUNDS,
-      bare: async () => (await bareWork.run(bare)).perSecond,
-      load: async () => expectOk(await meter.during(() => load(LOGIN_LOAD_MS))),
+      measureBaseline: async () => (await bareWork.run(scryptWork)).perSecond,
+      measure: async () => expectOk(await meter.during(() => load(LOGIN_LOAD_MS))),
     });
-    return { ...result, unit: 'logins/s', processorMs: meter.perRequest() };
+    return { ...result, unit: 'logins/s', cpuMsPerRequest: meter.perRequest() };
   },
 };
 
 /** CPU time per login across all services, compared with one `crypto.scrypt` call with the same parameters. */
 export const loginCpu: BenchRow = {
   name: 'login.cpu',
-  bar: 0.85,
-  atMost: true,
+  targetRatio: 0.85,
+  lowerIsBetter: true,
   run: async (bench) => {
     const services = await bench.shared(startServices);
     const url = services.url('webhead');
@@ -63,18 +64,19 @@ export const loginCpu: BenchRow = {
     const overall = createCpuMeter(services);
     const result = await compareWithBaseline(bench, {
       rounds: CPU_ROUNDS,
-      bare: async () => (await bareWork.run({ kind: 'scrypt', ms: bench.ms(CPU_SLICE_MS), inFlight: CORES })).cpuMs,
-      load: async () => {
+      measureBaseline: async () =>
+        (await bareWork.run({ kind: 'scrypt', ms: bench.ms(CPU_SLICE_MS), inFlight: CORES })).cpuMs,
+      measure: async () => {
         const meter = createCpuMeter(services);
         expectOk(await overall.during(() => meter.during(() => load(CPU_SLICE_MS))));
         return Object.values(meter.perRequest()).reduce((sum, ms) => sum + ms, 0);
       },
     });
-    return { ...result, unit: 'ms CPU', processorMs: overall.perRequest() };
+    return { ...result, unit: 'ms CPU', cpuMsPerRequest: overall.perRequest() };
   },
 };
 
-/** Builds a login request for the first signer. */
+/** Builds a login request for the first of the given accounts. */
 async function buildLoginRequest(url: string, [signer]: readonly Signer[]) {
   const email = signer?.email ?? '';
   const { authPW } = await deriveCredentials(email, BENCH_PASSWORD);
@@ -83,13 +85,13 @@ async function buildLoginRequest(url: string, [signer]: readonly Signer[]) {
 }
 
 /**
- * The p99 of status polls during 200 simultaneous logins, compared with idle. Every login must succeed or get a timely
- * 503.
+ * Compares the p99 latency of status polls during 200 simultaneous logins with the p99 on an idle service. Every login
+ * must succeed or get a timely 503.
  */
 export const loginFlood: BenchRow = {
   name: 'login.flood',
-  bar: 3,
-  atMost: true,
+  targetRatio: 3,
+  lowerIsBetter: true,
   run: async (bench) => {
     const services = await bench.shared(startServices);
     const url = services.url('webhead');
@@ -124,8 +126,8 @@ export const loginFlood: BenchRow = {
       bench.progress(`p99 idle ${idle.at(-1)} ms, flooded ${p99} ms; logins: ${JSON.stringify(statuses)}`);
     }
     const value = median(flooded);
-    const limit = median(idle);
-    return { value, limit, ratio: value / limit, unit: 'ms p99' };
+    const baseline = median(idle);
+    return { value, baseline, ratio: value / baseline, unit: 'ms p99' };
   },
 };
 

@@ -1,4 +1,7 @@
-/** Preloaded into a service to report its event loop delay over IPC. */
+/**
+ * Benchmarks preload this module into a service. On each IPC request, it reports the event loop delay since the
+ * previous request.
+ */
 
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { isMainThread } from 'node:worker_threads';
@@ -13,6 +16,7 @@ if (isMainThread) {
   const ms = (nanoseconds: number) => Math.max(0, nanoseconds / 1e6 - RESOLUTION_MS);
   let cpuTimer: NodeJS.Timeout | undefined;
   let longestCpu = 0;
+  // Tracks the most CPU time that the main thread uses between two timer ticks.
   const watchCpu = () => {
     let before = process.threadCpuUsage();
     return setInterval(() => {

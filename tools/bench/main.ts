@@ -61,6 +61,7 @@ if (layers !== undefined) {
   }
   process.exit(0);
 }
+/** A smoke test shares services between benchmarks to save startup time. */
 const common = isBrief ? await openWorkbench({ isBrief, progress, signal }) : undefined;
 const measured: MeasuredRow[] = [];
 for (const row of ROWS.filter(({ name }) => wanted.includes(name))) {

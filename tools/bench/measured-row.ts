@@ -4,31 +4,42 @@ import { explain } from '../../app/cli/explain.ts';
 import type { BenchResult, BenchRow } from './bench-row.ts';
 import { onWorkbench, type WorkbenchOptions } from './workbench.ts';
 
-/** Processes with less CPU time per request are not listed. */
+/** The terminal output omits processes that use less CPU time per request than this. */
 const MIN_CPU_MS = 0.005;
 
+/** A benchmark's result, as `--json` writes it. */
 export interface MeasuredRow {
   readonly name: string;
   /** All measurements are `null` if the benchmark failed. */
   readonly value: number | null;
   readonly unit: string | null;
+  /** The baseline that `value` is compared with. */
   readonly limit: number | null;
   readonly ratio: number | null;
+  /** The target for `ratio`. */
   readonly bar: number;
-  /** `null` in a brief run, which does not check targets. */
+  /** `null` in a smoke test (`--brief`), which does not check targets. */
   readonly pass: boolean | null;
   readonly details: readonly string[];
-  readonly processorMs?: BenchResult['processorMs'];
+  /** CPU time per request in ms, by process. */
+  readonly processorMs?: BenchResult['cpuMsPerRequest'];
   /** Why the benchmark failed. */
   readonly error?: string;
 }
 
 export async function measureRow(row: BenchRow, options: WorkbenchOptions): Promise<MeasuredRow> {
-  const { name, bar, atMost = false } = row;
+  const { name, targetRatio: bar, lowerIsBetter = false } = row;
   try {
-    const { value, unit, limit, ratio, details = [], processorMs } = await onWorkbench(options, row.run);
+    const {
+      value,
+      unit,
+      baseline: limit,
+      ratio,
+      details = [],
+      cpuMsPerRequest: processorMs,
+    } = await onWorkbench(options, row.run);
     if (!Number.isFinite(ratio)) throw new Error(`a ratio must be a number, got ${value} / ${limit}`);
-    const pass = atMost ? ratio <= bar : ratio >= bar;
+    const pass = lowerIsBetter ? ratio <= bar : ratio >= bar;
     const result = { value, unit, limit, ratio, bar, pass: options.isBrief ? null : pass, details };
     return { name, ...result, ...(processorMs === undefined ? {} : { processorMs }) };
   } catch (error) {
@@ -39,7 +50,7 @@ export async function measureRow(row: BenchRow, options: WorkbenchOptions): Prom
 
 /** Formats a result as one line, followed by its details. */
 export function formatResult(
-  { atMost = false }: BenchRow,
+  { lowerIsBetter = false }: BenchRow,
   measured: MeasuredRow,
   nameWidth: number,
 ): readonly string[] {
@@ -58,7 +69,7 @@ export function formatResult(
     .filter(([, ms]) => ms >= MIN_CPU_MS)
     .map(([process, ms]) => `${process} ${ms.toFixed(2)} ms`);
   return [
-    `${columns.join(' ')}  target ${atMost ? '<=' : '>='} ${bar}  ${judgement}`,
+    `${columns.join(' ')}  target ${lowerIsBetter ? '<=' : '>='} ${bar}  ${judgement}`,
     ...details.map((line) => `  ${line}`),
     ...(processes.length === 0 ? [] : [`  CPU time per request: ${processes.join(', ')}`]),
   ];

@@ -13,28 +13,28 @@ const missing = () => (existsSync(EXECUTABLE) ? [] : [`a browser: ${EXECUTABLE}`
 /** The compressed transfer size of the page and its resources, including response headers. */
 export const pagesSize: BenchRow = {
   name: 'pages.size',
-  bar: 60,
-  atMost: true,
+  targetRatio: 60,
+  lowerIsBetter: true,
   missing,
   run: async (bench) => {
     const [responses = []] = await measureColdLoads(bench, { rounds: 1, open: sizesOf });
     const value = responses.reduce((sum, { bytes }) => sum + bytes, 0) / 1000;
     const details = responses.map(({ path, bytes }) => `${path}: ${(bytes / 1000).toFixed(1)} kB`);
-    return { value, limit: 1, ratio: value, unit: 'kB', details };
+    return { value, baseline: 1, ratio: value, unit: 'kB', details };
   },
 };
 
 /** The time from the first byte until the page's script has run and the first field has focus. */
 export const pagesReady: BenchRow = {
   name: 'pages.ready',
-  bar: 150,
-  atMost: true,
+  targetRatio: 150,
+  lowerIsBetter: true,
   missing,
   run: async (bench) => {
     const times = await measureColdLoads(bench, { rounds: bench.rounds(ROUNDS), open: readyMsOf });
     const value = median(times);
     const details = [`slowest of ${times.length}: ${Math.max(...times).toFixed(1)} ms`];
-    return { value, limit: 1, ratio: value, unit: 'ms', details };
+    return { value, baseline: 1, ratio: value, unit: 'ms', details };
   },
 };
 

@@ -1,4 +1,7 @@
-/** Manages a benchmark's child processes. They are killed when it finishes, and an early exit fails it. */
+/**
+ * Manages a benchmark's child processes. They are killed when the benchmark finishes. If one exits earlier, the
+ * benchmark fails.
+ */
 
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';

@@ -9,7 +9,10 @@ export const LOOP_DELAY = './tools/bench/loop-delay.ts';
 export interface LoopDelay {
   readonly p99: number;
   readonly longest: number;
-  /** The longest CPU time between two timer ticks, which other processes cannot inflate. It is 0 without `withCpu`. */
+  /**
+   * The most CPU time used between two timer ticks. Unlike `longest`, it is unaffected by other processes. It is 0
+   * unless the previous call set `withCpu`.
+   */
   readonly longestCpu: number;
 }
 

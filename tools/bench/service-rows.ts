@@ -30,7 +30,7 @@ const TOKEN_BODY = JSON.stringify({
 
 export const signEndToEnd: BenchRow = {
   name: 'sign.end-to-end',
-  bar: 0.48,
+  targetRatio: 0.48,
   run: async (bench) => {
     const result = await againstSignatures(bench, { path: '/v1/certificate/sign', body: SIGN_BODY });
     return { ...result, unit: 'certificates/s' };
@@ -39,7 +39,7 @@ export const signEndToEnd: BenchRow = {
 
 export const oauthToken: BenchRow = {
   name: 'oauth.token',
-  bar: 0.35,
+  targetRatio: 0.35,
   run: async (bench) => {
     const result = await againstSignatures(bench, { path: '/v1/oauth/token', body: TOKEN_BODY });
     return { ...result, unit: 'tokens/s' };
@@ -71,30 +71,30 @@ async function againstSignatures(
   const meter = createCpuMeter(services);
   const result = await compareWithBaseline(bench, {
     rounds: ROUNDS,
-    bare: () => rateOfAll(bareWork, { kind: 'rsa', ms: bench.ms(SLICE_MS) }),
-    load: async () => expectOk(await meter.during(() => load(LOAD_MS))),
+    measureBaseline: () => rateOfAll(bareWork, { kind: 'rsa', ms: bench.ms(SLICE_MS) }),
+    measure: async () => expectOk(await meter.during(() => load(LOAD_MS))),
   });
-  return { ...result, processorMs: meter.perRequest() };
+  return { ...result, cpuMsPerRequest: meter.perRequest() };
 }
 
 /** Compares certificate signing with two minimal Node services that have no accounts, authentication or rate limits. */
 export const signVsServices: BenchRow = {
   name: 'sign.vs-services',
-  bar: 0.8,
+  targetRatio: 0.8,
   run: async (bench) => {
-    const { url: bareUrl } = await startBareSigning(bench).run({});
+    const { url: baselineUrl } = await startBareSigning(bench).run({});
     const request = { method: 'POST', path: '/v1/certificate/sign', body: SIGN_BODY } as const;
-    const result = await againstService(bench, { ...request, bareUrl });
+    const result = await againstService(bench, { ...request, baselineUrl });
     return { ...result, unit: 'certificates/s' };
   },
 };
 
 export const statusPoll: BenchRow = {
   name: 'status.poll',
-  bar: 0.45,
+  targetRatio: 0.45,
   run: async (bench) => {
-    const { url: bareUrl } = await startBareRoute(bench).run({});
-    const result = await againstService(bench, { method: 'GET', path: '/v1/recovery_email/status', bareUrl });
+    const { url: baselineUrl } = await startBareRoute(bench).run({});
+    const result = await againstService(bench, { method: 'GET', path: '/v1/recovery_email/status', baselineUrl });
     return { ...result, unit: 'polls/s' };
   },
 };
@@ -102,7 +102,7 @@ export const statusPoll: BenchRow = {
 /** Compares an authenticated route with the same requests to a baseline server. */
 async function againstService(
   bench: Workbench,
-  { bareUrl, ...request }: Pick<Load, 'method' | 'path' | 'body'> & { readonly bareUrl: string },
+  { baselineUrl, ...request }: Pick<Load, 'method' | 'path' | 'body'> & { readonly baselineUrl: string },
 ): Promise<Omit<BenchResult, 'unit'>> {
   const services = await bench.shared(startServices);
   const generator = bench.shared(startGenerator);
@@ -110,13 +110,13 @@ async function againstService(
   const runLoad = (url: string, ms: number) =>
     generator.run({ ...request, url, signers, connections: bench.count(CONNECTIONS), ms: bench.ms(ms) });
   const url = services.url('webhead');
-  await runLoad(bareUrl, WARM_UP_MS);
+  await runLoad(baselineUrl, WARM_UP_MS);
   await runLoad(url, WARM_UP_MS);
   const meter = createCpuMeter(services);
   const result = await compareWithBaseline(bench, {
     rounds: ROUNDS,
-    bare: async () => expectOk(await runLoad(bareUrl, SLICE_MS)),
-    load: async () => expectOk(await meter.during(() => runLoad(url, LOAD_MS))),
+    measureBaseline: async () => expectOk(await runLoad(baselineUrl, SLICE_MS)),
+    measure: async () => expectOk(await meter.during(() => runLoad(url, LOAD_MS))),
   });
-  return { ...result, processorMs: meter.perRequest() };
+  return { ...result, cpuMsPerRequest: meter.perRequest() };
 }

@@ -18,7 +18,7 @@ const ROOT = process.cwd();
 const READY_TIMEOUT_MS = 60_000;
 const POLL_INTERVAL_MS = 50;
 const PROBE_TIMEOUT_MS = 5000;
-/** The roles that the accounts API needs. */
+/** The services (roles) that the accounts API needs. */
 const ACCOUNT_ROLES: readonly Role['name'][] = ['mail-sink', 'keysigner', 'dbwriter', 'webhead'];
 
 interface ServicesOptions {
@@ -28,7 +28,7 @@ interface ServicesOptions {
   readonly folder?: string;
   /** Additional options for `npm start`. */
   readonly parameters?: readonly string[];
-  /** Overrides for the box's settings. */
+  /** Overrides for the settings that `npm start` would use. */
   readonly changes?: Readonly<Record<string, string>>;
   /** The Cassandra cluster to use. @default SQLite */
   readonly ring?: CassandraConnection;
@@ -48,7 +48,8 @@ export interface Services {
 }
 
 /**
- * Creates a data folder and its secrets. Call it before seeding, because a box with data but no secrets does not start.
+ * Creates a data folder and its secrets. Call it before seeding, because the services reject a folder that has data but
+ * no secrets.
  */
 export async function createDataFolder(folder: string): Promise<void> {
   (await openDataFolder(folder)).release();
@@ -57,7 +58,7 @@ export async function createDataFolder(folder: string): Promise<void> {
 /** Starts the roles and waits until all are healthy. @throws Error on timeout. */
 export async function startServices(bench: Workbench, options: ServicesOptions = {}): Promise<Services> {
   const { roles = ACCOUNT_ROLES, folder = bench.folder, parameters = [], changes, ring, core, preload } = options;
-  // A brief run starts one webhead instead of one per core, to save startup time.
+  // A smoke test starts one HTTP process instead of one per core, to save startup time.
   const brief = bench.isBrief ? ['--processes', '1'] : [];
   const config = readBox({ parameters: ['--data', folder, ...brief, ...parameters], environment: {} });
   const data = await openDataFolder(folder);
@@ -83,11 +84,11 @@ export async function startServices(bench: Workbench, options: ServicesOptions =
       const settings = { ...own, ...role.settings, ...changes };
       const nodeFlags = preload === undefined ? role.nodeFlags : [...role.nodeFlags, `--import=${preload}`];
       const start = (output: number) => forkRole({ program, settings, nodeFlags, output });
-      return { ...role, kept: manageProcess(bench, role.name, start) };
+      return { ...role, managed: manageProcess(bench, role.name, start) };
     });
   for (const role of started) {
     await waitUntilHealthy(role);
-    if (core !== undefined) bindToCore(role.kept, core);
+    if (core !== undefined) bindToCore(role.managed, core);
   }
   const roleOf = (name: Role['name']) => {
     const role = started.find((one) => one.name === name);
@@ -98,14 +99,18 @@ export async function startServices(bench: Workbench, options: ServicesOptions =
     roles,
     secrets: data.secrets,
     url: (name) => new URL(roleOf(name).heartbeatUrl).origin,
-    process: (name) => roleOf(name).kept,
+    process: (name) => roleOf(name).managed,
   };
 }
 
-async function waitUntilHealthy({ name, heartbeatUrl, kept }: Role & { readonly kept: ManagedProcess }): Promise<void> {
+async function waitUntilHealthy({
+  name,
+  heartbeatUrl,
+  managed,
+}: Role & { readonly managed: ManagedProcess }): Promise<void> {
   const deadline = Date.now() + READY_TIMEOUT_MS;
   while (!(await isServing(heartbeatUrl))) {
-    if (Date.now() > deadline) throw new Error(`${name} did not become healthy${kept.outputTail()}`);
+    if (Date.now() > deadline) throw new Error(`${name} did not become healthy${managed.outputTail()}`);
     await wait(POLL_INTERVAL_MS);
   }
 }

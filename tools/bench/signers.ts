@@ -15,9 +15,10 @@ const TRIES_MAX = 10;
 const TRY_AGAIN_MS = 1000;
 export const BENCH_PASSWORD = 'a password for the benchmark';
 
+/** An account with the credentials that sign its requests. */
 export interface Signer {
   readonly email: string;
-  /** 64 hex characters each. */
+  /** The Hawk id. Like the key, it has 64 hex characters. */
   readonly id: string;
   readonly key: string;
 }

@@ -23,8 +23,8 @@ export const synthValidated: BenchRow = againstCommandLine('synth.validated', 5,
 
 export const synthApp: BenchRow = {
   name: 'synth.app',
-  bar: 8,
-  atMost: true,
+  targetRatio: 8,
+  lowerIsBetter: true,
   run: async (bench) => {
     const { context } = JSON.parse(await readFile('cdk.json', 'utf8'));
     const assembly = join(bench.folder, 'cdk.out');
@@ -38,8 +38,8 @@ export const synthApp: BenchRow = {
     if (!bench.isBrief || !existsSync(BUNDLE)) await synthesize(bench, WITHOUT_VALIDATION);
     const result = await compareWithBaseline(bench, {
       rounds: ROUNDS,
-      bare: () => timeCommand(bench, [process.execPath, '--eval', LIBRARY], COMPILE_CACHE),
-      load: async () => {
+      measureBaseline: () => timeCommand(bench, [process.execPath, '--eval', LIBRARY], COMPILE_CACHE),
+      measure: async () => {
         await rm(assembly, { recursive: true, force: true });
         return timeCommand(bench, [process.execPath, BUNDLE], environment);
       },
@@ -49,11 +49,15 @@ export const synthApp: BenchRow = {
 };
 
 /** Compares `npm run synth` with `npx cdk --version`. Both include npm's startup. */
-function againstCommandLine(name: string, bar: number, environment: Readonly<Record<string, string>>): BenchRow {
+function againstCommandLine(
+  name: string,
+  targetRatio: number,
+  environment: Readonly<Record<string, string>>,
+): BenchRow {
   return {
     name,
-    bar,
-    atMost: true,
+    targetRatio,
+    lowerIsBetter: true,
     run: async (bench) => {
       if (bench.isBrief) return bench.shared(synthesizeBriefly);
       // Warm up, because the first run in a checkout also builds the release.
@@ -63,14 +67,17 @@ function againstCommandLine(name: string, bar: number, environment: Readonly<Rec
   };
 }
 
-/** Brief runs skip validation, which doubles the time and is tested elsewhere, so both benchmarks share one run. */
+/**
+ * A smoke test (`--brief`) skips template validation, which doubles the time and is tested elsewhere. `synth.cold` and
+ * `synth.validated` are then identical, so they share this run.
+ */
 const synthesizeBriefly = (bench: Workbench) => timeSynth(bench, WITHOUT_VALIDATION);
 
 async function timeSynth(bench: Workbench, environment: Readonly<Record<string, string>>): Promise<BenchResult> {
   const result = await compareWithBaseline(bench, {
     rounds: ROUNDS,
-    bare: () => timeCommand(bench, ['npx', 'cdk', '--version'], {}),
-    load: () => synthesize(bench, environment),
+    measureBaseline: () => timeCommand(bench, ['npx', 'cdk', '--version'], {}),
+    measure: () => synthesize(bench, environment),
   });
   return { ...result, unit: 'ms' };
 }

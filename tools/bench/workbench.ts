@@ -1,10 +1,14 @@
-/** The context of a running benchmark. It owns the benchmark's resources and releases them on success or failure. */
+/**
+ * The context of a running benchmark. It owns the benchmark's resources and releases them on success or failure. In a
+ * brief run (`npm run bench -- --brief`), which only checks that the benchmarks work, it also caps durations and
+ * counts.
+ */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-/** Longer than any benchmark, including one that downloads and starts Cassandra. */
+/** The time limit for one benchmark. It allows for downloading and starting Cassandra. */
 const ROW_TIMEOUT_MS = 1_200_000;
 /** The measurement time in a brief run: just enough to compute a rate. */
 const BRIEF_MS = 50;
@@ -13,13 +17,14 @@ const BRIEF_COUNT = 4;
 export interface Workbench {
   /** The benchmark's temporary directory. */
   readonly folder: string;
-  /** True in a smoke test, whose measurements are meaningless. */
+  /** True in a brief run, whose measurements are meaningless. */
   readonly isBrief: boolean;
   progress(text: string): void;
   /** Returns the duration, capped in a brief run. */
   ms(full: number): number;
   /** Returns the count of accounts, users or files, capped in a brief run. */
   count(full: number): number;
+  // Returns the number of rounds, which is 1 in a brief run.
   rounds(full: number): number;
   /**
    * Creates a resource once per `make` function. In a brief run, later benchmarks reuse it to save startup time. In a

@@ -59,12 +59,12 @@ export const startGenerator = (bench: Workbench, core?: number) =>
   startWorker<Load, LoadReport>(bench, 'generator.ts', { core });
 export const startBareWork = (bench: Workbench, options?: WorkerOptions) =>
   startWorker<BareWork, BareWorkReport>(bench, 'bare-work.ts', options);
-/** Send one request to start the server. */
+/** The first `run` call starts the server and returns its URL. */
 export const startBareRoute = (bench: Workbench) =>
   startWorker<BareRouteOptions, { url: string }>(bench, 'bare-route.ts');
-/** Send one request to start the services. */
+/** The first `run` call starts the services and returns their URL. */
 export const startBareSigning = (bench: Workbench) => startWorker<object, { url: string }>(bench, 'bare-signing.ts');
-/** Send one request to start the server. */
+/** The first `run` call starts the server and returns its URL. */
 export const startLayeredServer = (bench: Workbench) =>
   startWorker<LayeredServer, { url: string }>(bench, 'layers/server.ts');
 export const startBareVerification = (bench: Workbench, core?: number) =>

@@ -40,8 +40,8 @@ export function regionFailuresPage(): string {
     '',
     '## What each operation needs',
     '',
-    ...Object.entries(NEEDS).flatMap(([need, text]) => [
-      `- ${text}: ${OPERATIONS.filter((one) => one.need === need)
+    ...Object.entries(NEEDS).flatMap(([quorum, text]) => [
+      `- ${text}: ${OPERATIONS.filter((one) => one.quorum === quorum)
         .map(({ name }) => labelOf(name))
         .join('; ')}.`,
     ]),

@@ -1,6 +1,9 @@
 /**
- * The failure matrix: the expected result of each operation when a region is partitioned or lost. It is tested cell by
- * cell and published as `docs/region-failures.md`.
+ * The failure matrix: the expected result of each operation (row) in each region failure case (column). `npm run prove`
+ * tests every cell, and `docs/region-failures.md` is generated from the matrix.
+ *
+ * A claim is a globally unique row, such as the account that owns an email address. A witness is an extra replica of
+ * the claims in a third region. A region is fenced when an operator has declared it lost.
  */
 
 /**
@@ -12,7 +15,10 @@ export type CellResult = 'served' | 'refused' | 'unavailable';
 export interface Case {
   readonly name: string;
   readonly title: string;
-  /** Why the other region cannot be reached; undefined when it can. */
+  /**
+   * Why the other region is unreachable: a network partition (`cut`) or an outage (`lost`). Undefined if it is
+   * reachable.
+   */
   readonly other: 'cut' | 'lost' | undefined;
   /** Whether a reachable witness replicates the claims. */
   readonly witness: boolean;
@@ -54,9 +60,9 @@ export type RequiredQuorum = 'region' | 'majority' | 'claim-confirmed' | 'rows-c
 
 interface CaseOperation {
   readonly name: OperationName;
-  readonly need: RequiredQuorum;
+  readonly quorum: RequiredQuorum;
   /** The expected result when the operation has the replicas that it needs. */
-  readonly ends: 'served' | 'refused';
+  readonly normalResult: 'served' | 'refused';
 }
 
 const SERVED = 'served';
@@ -64,40 +70,40 @@ const REFUSED = 'refused';
 
 /** Every operation and rejection of the service, with the quorum that it requires. */
 export const OPERATIONS = [
-  { name: 'poll the status of session and e-mail', need: 'region', ends: SERVED },
-  { name: 'sign a certificate', need: 'region', ends: SERVED },
-  { name: 'log in', need: 'region', ends: SERVED },
-  { name: 'sign out', need: 'region', ends: SERVED },
-  { name: 'fetch keys, once', need: 'region', ends: SERVED },
-  { name: 'register, change, list and destroy a device', need: 'region', ends: SERVED },
-  { name: 'begin a password change', need: 'region', ends: SERVED },
-  { name: 'have a code mailed for a forgotten password', need: 'region', ends: SERVED },
-  { name: 'count towards an abuse limit', need: 'region', ends: SERVED },
-  { name: 'read the feed of events', need: 'region', ends: SERVED },
-  { name: 'start a service', need: 'region', ends: SERVED },
-  { name: 'sign up', need: 'majority', ends: SERVED },
-  { name: 'verify an e-mail', need: 'majority', ends: SERVED },
-  { name: 'finish a password change', need: 'majority', ends: SERVED },
-  { name: 'trade a mailed code for the right to reset', need: 'majority', ends: SERVED },
-  { name: 'reset a password', need: 'majority', ends: SERVED },
-  { name: 'lock an account', need: 'majority', ends: SERVED },
-  { name: 'unlock an account', need: 'majority', ends: SERVED },
-  { name: 'delete an account', need: 'majority', ends: SERVED },
-  { name: 'be refused: an e-mail that a verified account has', need: 'region', ends: REFUSED },
-  { name: 'be refused: a session that was signed out', need: 'region', ends: REFUSED },
-  { name: 'be refused: a session from before a password change', need: 'region', ends: REFUSED },
-  { name: 'be refused: a wrong code of a mail', need: 'region', ends: REFUSED },
-  { name: 'be refused: a wrong password', need: 'claim-confirmed', ends: REFUSED },
-  { name: 'be refused: an e-mail that nobody has', need: 'claim-confirmed', ends: REFUSED },
-  { name: 'be refused: a token that this region does not know', need: 'rows-confirmed', ends: REFUSED },
-  { name: 'be refused: a uid that this region does not know', need: 'rows-confirmed', ends: REFUSED },
-] as const satisfies readonly { name: string; need: RequiredQuorum; ends: 'served' | 'refused' }[];
+  { name: 'poll the status of session and e-mail', quorum: 'region', normalResult: SERVED },
+  { name: 'sign a certificate', quorum: 'region', normalResult: SERVED },
+  { name: 'log in', quorum: 'region', normalResult: SERVED },
+  { name: 'sign out', quorum: 'region', normalResult: SERVED },
+  { name: 'fetch keys, once', quorum: 'region', normalResult: SERVED },
+  { name: 'register, change, list and destroy a device', quorum: 'region', normalResult: SERVED },
+  { name: 'begin a password change', quorum: 'region', normalResult: SERVED },
+  { name: 'have a code mailed for a forgotten password', quorum: 'region', normalResult: SERVED },
+  { name: 'count towards an abuse limit', quorum: 'region', normalResult: SERVED },
+  { name: 'read the feed of events', quorum: 'region', normalResult: SERVED },
+  { name: 'start a service', quorum: 'region', normalResult: SERVED },
+  { name: 'sign up', quorum: 'majority', normalResult: SERVED },
+  { name: 'verify an e-mail', quorum: 'majority', normalResult: SERVED },
+  { name: 'finish a password change', quorum: 'majority', normalResult: SERVED },
+  { name: 'trade a mailed code for the right to reset', quorum: 'majority', normalResult: SERVED },
+  { name: 'reset a password', quorum: 'majority', normalResult: SERVED },
+  { name: 'lock an account', quorum: 'majority', normalResult: SERVED },
+  { name: 'unlock an account', quorum: 'majority', normalResult: SERVED },
+  { name: 'delete an account', quorum: 'majority', normalResult: SERVED },
+  { name: 'be refused: an e-mail that a verified account has', quorum: 'region', normalResult: REFUSED },
+  { name: 'be refused: a session that was signed out', quorum: 'region', normalResult: REFUSED },
+  { name: 'be refused: a session from before a password change', quorum: 'region', normalResult: REFUSED },
+  { name: 'be refused: a wrong code of a mail', quorum: 'region', normalResult: REFUSED },
+  { name: 'be refused: a wrong password', quorum: 'claim-confirmed', normalResult: REFUSED },
+  { name: 'be refused: an e-mail that nobody has', quorum: 'claim-confirmed', normalResult: REFUSED },
+  { name: 'be refused: a token that this region does not know', quorum: 'rows-confirmed', normalResult: REFUSED },
+  { name: 'be refused: a uid that this region does not know', quorum: 'rows-confirmed', normalResult: REFUSED },
+] as const satisfies readonly { name: string; quorum: RequiredQuorum; normalResult: 'served' | 'refused' }[];
 
 export type OperationName = (typeof OPERATIONS)[number]['name'];
 
 /** Returns the expected result for one cell of the matrix. */
 export function expectedResult(
-  { need, ends }: Pick<CaseOperation, 'need' | 'ends'>,
+  { quorum, normalResult }: Pick<CaseOperation, 'quorum' | 'normalResult'>,
   { witness, fenced }: Case,
 ): CellResult {
   if (fenced === 'this') return 'unavailable';
@@ -106,6 +112,6 @@ export function expectedResult(
     majority: witness,
     'claim-confirmed': witness || fenced === 'other',
     'rows-confirmed': fenced === 'other',
-  }[need];
-  return hasQuorum ? ends : 'unavailable';
+  }[quorum];
+  return hasQuorum ? normalResult : 'unavailable';
 }

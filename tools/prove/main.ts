@@ -41,12 +41,13 @@ const progress = (text: string) => {
   else if (text.includes(COMMAND_MARK)) process.stderr.write(`${text}\n`);
 };
 progress('starting the cluster');
+/** PICL_IDP_RING names the directory of a test cluster that is already running. */
 const starting = process.env['PICL_IDP_RING'] === undefined ? startTestCluster() : useTestCluster();
-const ring = await starting.catch((error: unknown) => {
+const cluster = await starting.catch((error: unknown) => {
   console.error(explain(error));
   process.exit(1);
 });
-const environment = await openEnvironment({ ring });
+const environment = await openEnvironment({ cluster });
 const reports: ScenarioReport[] = [];
 console.log(`seed ${seed}, scale ${scale}`);
 try {
@@ -59,7 +60,7 @@ try {
   }
 } finally {
   await environment.close();
-  await ring.close();
+  await cluster.close();
 }
 process.exitCode = reports.every(({ pass, isSafe }) => (safetyOnly ? isSafe : pass)) ? 0 : 1;
 

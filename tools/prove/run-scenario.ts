@@ -5,10 +5,12 @@ import { crc32 } from 'node:zlib';
 import type { ScenarioEnvironment } from './environment/environment.ts';
 import type { Scenario, ScenarioResult } from './scenario.ts';
 
-/** A scenario's result as `--json` writes it: the fields common to all such reports, plus the findings. */
+/** A scenario's result, as `npm run prove -- --json` writes it. */
 export interface ScenarioReport extends ScenarioResult {
   readonly name: string;
+  /** `value` divided by `limit`. */
   readonly ratio: number;
+  /** The highest ratio that passes. */
   readonly bar: number;
   readonly pass: boolean;
   /** Like `pass`, but ignores performance thresholds. */
@@ -29,7 +31,7 @@ export async function runScenario(
   scenario: Scenario,
   { environment, seed, scale, progress }: RunOptions,
 ): Promise<ScenarioReport> {
-  const { name, bar, barKind = 'safety', run } = scenario;
+  const { name, maxRatio: bar, thresholdKind = 'safety', run } = scenario;
   const startedAt = performance.now();
   let proven: ScenarioReport;
   try {
@@ -40,16 +42,16 @@ export async function runScenario(
     const ratio = result.value / result.limit;
     const pass = ratio <= bar && result.findings.every(({ holds }) => holds);
     const isSafe =
-      (barKind === 'performance' || ratio <= bar) &&
+      (thresholdKind === 'performance' || ratio <= bar) &&
       result.findings.every(({ kind, holds }) => holds || kind === 'performance');
     const seconds = Math.round((performance.now() - startedAt) / 1000);
     proven = { name, ...result, ratio, bar, pass, isSafe, seed, seconds };
   } catch (error) {
     // Do not let a failed cleanup hide the scenario's error.
-    await environment.mend(progress).catch(() => undefined);
+    await environment.recover(progress).catch(() => undefined);
     throw error;
   }
-  await environment.mend(progress);
+  await environment.recover(progress);
   return proven;
 }
 

@@ -1,4 +1,7 @@
-/** Types and helpers for fault-injection scenarios and their results. */
+/**
+ * Types and helpers for the fault-injection scenarios of `npm run prove`. The field names of results appear in its JSON
+ * report.
+ */
 
 import type { ScenarioEnvironment } from './environment/environment.ts';
 
@@ -25,9 +28,11 @@ export type FindingKind = 'safety' | 'performance';
 /** One condition that a scenario checks, with its result. */
 export interface Finding {
   readonly kind: FindingKind;
+  /** A description of the condition. */
   readonly what: string;
   /** The observed value. */
   readonly found: string;
+  /** Whether the check passed. */
   readonly holds: boolean;
 }
 
@@ -35,6 +40,7 @@ export interface ScenarioResult {
   /** A one-line description of what was run, with counts. */
   readonly tried: string;
   readonly findings: readonly Finding[];
+  /** The scenario's main measurement. */
   readonly value: number;
   readonly unit: string;
   /** The reference that `value` is divided by, in the same unit. */
@@ -46,15 +52,18 @@ export interface ScenarioResult {
 export interface Scenario {
   readonly name: string;
   /** The maximum passing ratio of `value` to `limit`. */
-  readonly bar: number;
-  /** Whether `bar` is a safety condition or a performance threshold. @default 'safety' */
-  readonly barKind?: FindingKind;
-  /** Takes minutes at any scale, so `npm run test:ring` leaves it to `.ci/run full proofs`. @default false */
+  readonly maxRatio: number;
+  /** Whether `maxRatio` is a safety condition or a performance threshold. @default 'safety' */
+  readonly thresholdKind?: FindingKind;
+  /**
+   * Whether the scenario takes minutes even at a small scale. `npm run test:ring` skips such scenarios, and
+   * `.ci/run full proofs` runs them. @default false
+   */
   readonly isLong?: boolean;
   run(context: ScenarioContext): Promise<ScenarioResult>;
 }
 
-/** Scales a number: `full` at full scale, fewer below it. */
+/** Multiplies a full-scale count or duration by `scale`, with a lower bound. */
 export function scaled(full: number, scale: number, { atLeast }: { atLeast: number }): number {
   return Math.max(atLeast, Math.round(full * scale));
 }

@@ -51,7 +51,7 @@ describe('the failure matrix', () => {
 
   test('has requests for each operation and an errno for each rejection', () => {
     expect(Object.keys(OPERATION_REQUESTS).sort()).toEqual(OPERATIONS.map(nameOf).sort());
-    const refusals = OPERATIONS.filter(({ ends }) => ends === 'refused');
+    const refusals = OPERATIONS.filter(({ normalResult }) => normalResult === 'refused');
     expect(Object.keys(ERRNOS).sort()).toEqual(refusals.map(nameOf).sort());
   });
 });

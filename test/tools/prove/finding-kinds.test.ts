@@ -11,7 +11,7 @@ import type { RequestOutcome } from '../../../tools/prove/services/client.ts';
 const brokenKinds = (findings: readonly Finding[]) => findings.filter(({ holds }) => !holds).map(({ kind }) => kind);
 
 describe('the verdict of a scenario', () => {
-  const environment = { mend: async () => undefined } as unknown as ScenarioEnvironment;
+  const environment = { recover: async () => undefined } as unknown as ScenarioEnvironment;
   const broken = (kind: FindingKind): Finding => ({ kind, what: 'a condition', found: '1', holds: false });
 
   test.each([
@@ -20,9 +20,9 @@ describe('the verdict of a scenario', () => {
     ['a performance finding is broken', [broken('performance')], 0, undefined, { pass: false, isSafe: true }],
     ['its value exceeds a safety bar', [], 2, undefined, { pass: false, isSafe: false }],
     ['its value exceeds a performance bar', [], 2, 'performance', { pass: false, isSafe: true }],
-  ] as const)('when %s', async (_when, findings, value, barKind, verdict) => {
+  ] as const)('when %s', async (_when, findings, value, thresholdKind, verdict) => {
     const result = { tried: '', findings, value, unit: '', limit: 1, details: {} };
-    const row: Scenario = { name: 'row', bar: 1, barKind, run: async () => result };
+    const row: Scenario = { name: 'row', maxRatio: 1, thresholdKind, run: async () => result };
     expect(await runScenario(row, { environment, seed: 1, scale: 1, progress: () => undefined })).toMatchObject(
       verdict,
     );
@@ -56,7 +56,11 @@ test.each<[string, RequestOutcome[], FindingKind[]]>([
   ['one rejected request', ['served', 'refused'], ['safety']],
   ['no served request', ['unavailable'], ['safety']],
 ])('findings broken by a load with %s', (_what, endings, kinds) => {
-  const request = { kind: 'poll', home: 'east', asked: 'east', errno: undefined, ms: 1, askedAt: 1 } as const;
-  const load = { answers: endings.map((ending) => ({ ...request, ending })), opened: [], stop: async () => undefined };
+  const request = { kind: 'poll', home: 'east', targetRegion: 'east', errno: undefined, ms: 1, sentAt: 1 } as const;
+  const load = {
+    results: endings.map((outcome) => ({ ...request, outcome })),
+    createdSessions: [],
+    stop: async () => undefined,
+  };
   expect(brokenKinds(loadFindings(load, { from: 0, to: 2 }, { region: 'east', when: 'cut' }))).toEqual(kinds);
 });

@@ -23,15 +23,15 @@ export const RACE_SCENARIOS: readonly string[] = ['claims.race', 'assignments.ra
 /** Declares one test per phase. The scenarios of a phase run concurrently. */
 export function describeScenarios(phases: readonly (readonly Scenario[])[]): void {
   describeRing('on a real Cassandra cluster', () => {
-    let ring: TestCluster | undefined;
+    let cluster: TestCluster | undefined;
     let environment: ScenarioEnvironment | undefined;
     beforeAll(async () => {
-      ring = await useTestCluster();
-      environment = await openEnvironment({ ring, killsMax: KILLS_MAX });
+      cluster = await useTestCluster();
+      environment = await openEnvironment({ cluster, killsMax: KILLS_MAX });
     }, CLUSTER_WAIT_TIMEOUT_MS);
     afterAll(async () => {
       await environment?.close();
-      await ring?.close();
+      await cluster?.close();
     }, SCENARIO_TIMEOUT_MS);
 
     test.each(phases.map((scenarios) => [scenarios.map(({ name }) => name).join(', '), scenarios] as const))(

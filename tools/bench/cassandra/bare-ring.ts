@@ -1,4 +1,7 @@
-/** Baseline worker for Cassandra: executes statements with the plain driver. */
+/**
+ * A baseline worker for the Cassandra benchmarks. It executes CQL statements with the plain driver and reports their
+ * rate.
+ */
 
 import cassandra from 'cassandra-driver';
 import { ringLoginSchema } from '../../../app/cassandra/admin/logins.ts';
@@ -14,11 +17,14 @@ export interface BareStatement {
   readonly cql: string;
   readonly parameters: Values;
   readonly consistency: Consistency;
-  /** Set for a conditional write (LWT), which must be applied. */
+  /** Set for a conditional write (LWT). The worker fails if such a write is not applied. */
   readonly serialConsistency?: Consistency;
 }
 
-/** Steps run in order. The statements within a step run concurrently. */
+/**
+ * The statements of one operation, grouped into steps. Steps run in order, and the statements within a step run
+ * concurrently.
+ */
 export type Sequence = readonly (readonly BareStatement[])[];
 
 export type BareCassandraWork =
@@ -32,6 +38,7 @@ let client: cassandra.Client | undefined;
 
 handleParentRequests(async (work: BareCassandraWork) => ({ perSecond: await run(work) }));
 
+/** Returns the number of sequences completed per second, or 0 for `connect`. */
 async function run(work: BareCassandraWork): Promise<number> {
   if (work.kind === 'connect') {
     client = await connect(work.settings);

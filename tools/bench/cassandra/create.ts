@@ -1,4 +1,4 @@
-/** Creates accounts by calling a dbwriter directly. */
+/** Creates accounts for the Cassandra benchmarks by calling the dbwriter service directly, bypassing the public API. */
 
 import { readPairSecrets } from '../../../app/platform/secrets.ts';
 import { createServiceCaller } from '../../../app/platform/service-call/caller.ts';
@@ -13,11 +13,15 @@ export interface CreateLoad {
   readonly url: string;
   /** Reference to the secret that signs the calls. */
   readonly secret: string;
+  /** The number of accounts to create. */
   readonly creations: number;
   readonly inFlight: number;
 }
 
-/** Creates `creations` accounts. @throws if any creation fails. */
+/**
+ * Creates the accounts, and returns the rate and each account's Hawk credentials.
+ * @throws if any creation fails.
+ */
 export async function createAll({
   url,
   secret,

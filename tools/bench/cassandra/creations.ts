@@ -1,4 +1,7 @@
-/** Builds `createAccount` inputs, and records the CQL statements that the command executes. */
+/**
+ * Builds `createAccount` inputs for the `cassandra.create` benchmark, and records the CQL statements of that command so
+ * that the baseline can replay them.
+ */
 
 import { randomBytes } from 'node:crypto';
 import { pino } from 'pino';
@@ -11,7 +14,7 @@ import { createCassandraStore } from '../../../app/storage/cassandra/store.ts';
 import type { CommandInput } from '../../../app/storage/commands/table.ts';
 import type { BareStatement, Sequence } from './bare-ring.ts';
 
-/** Higher than any recording needs. */
+/** A limit that is never reached while recording. */
 const UNLIMITED = 1_000_000;
 
 /** Builds a sign-up that also requests keys, as browsers do. The password is already hashed. */
@@ -81,6 +84,7 @@ function recordingClient(regions: readonly string[]): { client: CassandraClient;
       steps.push(current);
     }
     current.push(statement);
+    // Statements issued before the next event loop iteration join the same step.
     await new Promise((resolve) => setImmediate(resolve));
     current = undefined;
     return result;
@@ -97,6 +101,7 @@ function recordingClient(regions: readonly string[]): { client: CassandraClient;
       return record({ cql, parameters, consistency }, []);
     },
     write: (cql, parameters) => record({ cql, parameters, consistency: 'localQuorum' }, undefined),
+    // `decide` is a conditional write (LWT). The scope `world` means all regions.
     decide: (cql, parameters, scope) => {
       const serialConsistency = scope === 'world' ? 'serial' : 'localSerial';
       return record({ cql, parameters, consistency: 'localQuorum', serialConsistency }, { applied: true });

@@ -33,30 +33,32 @@ const missing = () => (hasRunningCluster() ? [] : missingClusterPrerequisites())
 
 export const ringReady: BenchRow = {
   name: 'ring.ready',
-  bar: 90,
-  atMost: true,
+  targetRatio: 90,
+  lowerIsBetter: true,
   missing: () =>
     hasRunningCluster()
       ? ['a cluster to start: PICL_IDP_RING names one that is already running']
       : missingClusterPrerequisites(),
   run: async () => {
     const { readySeconds } = await useSharedCluster();
-    return { value: readySeconds, limit: 1, ratio: readySeconds, unit: 's' };
+    return { value: readySeconds, baseline: 1, ratio: readySeconds, unit: 's' };
   },
 };
 
-/** Status polls through a webhead, compared with their two raw reads: the session and its account. */
+/**
+ * Compares status polls through the public API with the two CQL reads that a poll needs: the session and its account.
+ */
 export const cassandraStatusPoll: BenchRow = {
   name: 'cassandra.status.poll',
-  bar: 0.85,
+  targetRatio: 0.85,
   missing,
   run: async (bench) => {
-    const { ring } = await useSharedCluster();
-    const { region } = servingRegionsOf(ring);
-    const services = await startServices(bench, { ring: ring.access(region) });
+    const { cluster } = await useSharedCluster();
+    const { region } = servingRegionsOf(cluster);
+    const services = await startServices(bench, { ring: cluster.access(region) });
     const generator = startGenerator(bench);
     const readers = Array.from({ length: CORES }, () => startBareCassandra(bench));
-    await rateOfAll(readers, { kind: 'connect', settings: ring.settings(region, 'webhead') });
+    await rateOfAll(readers, { kind: 'connect', settings: cluster.settings(region, 'webhead') });
     const creations = bench.count(SIGNERS);
     const { signers } = await createAll({ ...dbwriterOf(services), creations, inFlight: SIGNERS_AT_ONCE });
     const sequences = signers.map(({ id, email }) => pollSequence(storedTokenId(id), normalizeEmail(email)));
@@ -69,10 +71,10 @@ export const cassandraStatusPoll: BenchRow = {
     const meter = createCpuMeter(services);
     const result = await compareWithBaseline(bench, {
       rounds: ROUNDS,
-      bare: () => read(POLL_MS),
-      load: async () => expectOk(await meter.during(() => poll(POLL_MS))),
+      measureBaseline: () => read(POLL_MS),
+      measure: async () => expectOk(await meter.during(() => poll(POLL_MS))),
     });
-    return { ...result, unit: 'polls/s', processorMs: meter.perRequest() };
+    return { ...result, unit: 'polls/s', cpuMsPerRequest: meter.perRequest() };
   },
 };
 
@@ -87,25 +89,25 @@ function pollSequence(storedId: string, normalizedEmail: string): Sequence {
   ];
 }
 
-/** Account creation through a dbwriter, with a session and a key fetch token, compared with its raw statements. */
+/** Compares account creation through the dbwriter service with executing the same CQL statements directly. */
 export const cassandraCreate: BenchRow = {
   name: 'cassandra.create',
-  bar: 0.7,
+  targetRatio: 0.7,
   missing,
   run: async (bench) => {
-    const { ring } = await useSharedCluster();
-    const { region, regions } = servingRegionsOf(ring);
-    const services = await startServices(bench, { ring: ring.access(region) });
+    const { cluster } = await useSharedCluster();
+    const { region, regions } = servingRegionsOf(cluster);
+    const services = await startServices(bench, { ring: cluster.access(region) });
     const creator = startCreateLoad(bench);
-    const bare = startBareCassandra(bench);
+    const baselineWorker = startBareCassandra(bench);
     const record = createRecorder({ region, regions });
-    await bare.run({ kind: 'connect', settings: ring.settings(region, 'dbwriter') });
+    await baselineWorker.run({ kind: 'connect', settings: cluster.settings(region, 'dbwriter') });
     const creations = bench.count(CREATIONS);
     const create = (inFlight = CREATIONS_IN_FLIGHT) => creator.run({ ...dbwriterOf(services), creations, inFlight });
     const send = async (inFlight = CREATIONS_IN_FLIGHT) => {
       const sequences: Sequence[] = [];
       while (sequences.length < creations) sequences.push(await record());
-      return (await bare.run({ kind: 'once', sequences, inFlight })).perSecond;
+      return (await baselineWorker.run({ kind: 'once', sequences, inFlight })).perSecond;
     };
     for (const inFlight of WARM_UPS_IN_FLIGHT) {
       await create(inFlight);
@@ -114,10 +116,10 @@ export const cassandraCreate: BenchRow = {
     const meter = createCpuMeter(services);
     const result = await compareWithBaseline(bench, {
       rounds: ROUNDS,
-      bare: () => send(),
-      load: async () => (await meter.during(() => create())).perSecond,
+      measureBaseline: () => send(),
+      measure: async () => (await meter.during(() => create())).perSecond,
     });
-    return { ...result, unit: 'creations/s', processorMs: meter.perRequest() };
+    return { ...result, unit: 'creations/s', cpuMsPerRequest: meter.perRequest() };
   },
 };
 
@@ -126,14 +128,14 @@ function dbwriterOf(services: Services): { readonly url: string; readonly secret
   return { url: services.url('dbwriter'), secret: services.secrets.webheadToDbwriter };
 }
 
-/** Returns the region under test and all serving regions. */
+/** Returns the region under test, and all regions that hold a full copy of the data. */
 function servingRegionsOf({ description }: TestCluster): { region: string; regions: readonly string[] } {
   const regions = description.regions.filter(({ holds }) => holds === 'everything').map(({ name }) => name);
   return { region: regions[0] ?? '', regions };
 }
 
 interface SharedCluster {
-  readonly ring: TestCluster;
+  readonly cluster: TestCluster;
   /** Time to start the cluster and create its roles, keyspaces and tables, excluding the download. */
   readonly readySeconds: number;
 }
@@ -152,6 +154,6 @@ function useSharedCluster(): Promise<SharedCluster> {
 async function start(): Promise<SharedCluster> {
   if (!hasRunningCluster()) await fetchCassandra();
   const startedAt = performance.now();
-  const ring = await (hasRunningCluster() ? useTestCluster() : startTestCluster());
-  return { ring, readySeconds: (performance.now() - startedAt) / 1000 };
+  const cluster = await (hasRunningCluster() ? useTestCluster() : startTestCluster());
+  return { cluster, readySeconds: (performance.now() - startedAt) / 1000 };
 }

@@ -1,4 +1,8 @@
-/** `npm run bench -- --layers`: the CPU time per request of each layer of a hot route, from servers that differ by one layer each. */
+/**
+ * `npm run bench -- --layers`: measures the CPU cost of each layer of a busy route, such as the framework,
+ * authentication or logging. It starts a series of servers that each add one layer. The last one, `release`, is the
+ * real service.
+ */
 
 import { join } from 'node:path';
 import { median } from '../bench-row.ts';
@@ -25,23 +29,30 @@ const CONNECTIONS = 10;
 
 interface LayerCost {
   readonly layer: Layer;
-  /** µs of CPU time per request in the server that has this layer and all before it. */
+  /** The CPU time per request, in µs, of the server that has this layer and all earlier layers. */
   readonly totalUs: number;
 }
 
 export interface RouteCosts {
   readonly costs: readonly LayerCost[];
-  /** The release's CPU time per request, divided by that of the minimal server: the last one without any of our own layers. */
+  /**
+   * The real service's CPU time per request divided by the minimal server's. The minimal server has every layer except
+   * `OUR_LAYERS`.
+   */
   readonly ratio: number;
 }
 
+/** The real service for a route, with the load to send and the settings that the partial servers need. */
 interface Target extends Omit<LayeredServer, 'route' | 'layers'> {
   readonly services: Services;
   readonly role: 'webhead' | 'tokenserver' | 'syncstorage';
   readonly load: Omit<Load, 'ms'>;
 }
 
-/** Loads the servers in turn, so that a drift of the host's speed affects all alike. @returns medians over the rounds */
+/**
+ * Measures each server once per round, so that drift in the host's speed affects all servers equally.
+ * @returns the medians over all rounds.
+ */
 export async function measureLayers(bench: Workbench, route: LayeredRoute): Promise<RouteCosts> {
   const { services, role, load, ...settings } = await targetOf(bench, route);
   const generator = startGenerator(bench);
@@ -77,7 +88,8 @@ export async function measureLayers(bench: Workbench, route: LayeredRoute): Prom
   }
   const costs = steps.map(({ layer, samplesMs }) => ({ layer, totalUs: 1000 * median(samplesMs) }));
 
-  // The release has more code to compile, and the compiler's threads count as its CPU time. So these two run for longer.
+  // The real service has more code to JIT-compile, and compilation counts as CPU time. This comparison therefore uses a
+  // longer warm-up and more rounds.
   bench.progress(`${route}: comparing the release with the minimal server`);
   const measureMinimal = steps[steps.findIndex(({ layer }) => layer === OUR_LAYERS[0]) - 1]?.measure;
   if (measureMinimal === undefined) throw new Error(`${route} has no minimal server`);
@@ -88,7 +100,7 @@ export async function measureLayers(bench: Workbench, route: LayeredRoute): Prom
   return { costs, ratio: median(ratios) };
 }
 
-/** One line for each layer, and one that compares the release with the minimal server. */
+/** Formats one line per layer, and a final line that compares the real service with the minimal server. */
 export function layerLines({ costs, ratio }: RouteCosts): readonly string[] {
   const lines = costs.map(({ layer, totalUs }, index) => {
     const addedUs = totalUs - (costs[index - 1]?.totalUs ?? 0);

@@ -1,4 +1,7 @@
-/** The layers of the hot routes, in the order in which `npm run bench -- --layers` adds them to a bare server. */
+/**
+ * Lists the processing layers of the busiest routes. `npm run bench -- --layers` adds them to an empty server in this
+ * order, to measure the CPU cost of each.
+ */
 
 /** The layers that any implementation of these routes needs. */
 const BASE = ['node:http', 'framework', 'response headers'] as const;
@@ -15,7 +18,7 @@ export const ROUTE_LAYERS = {
 export type LayeredRoute = keyof typeof ROUTE_LAYERS;
 export type Layer = (typeof ROUTE_LAYERS)[LayeredRoute][number];
 
-/** Only writes are logged. */
+/** Returns the layers to measure. Of these routes, only certificate signing logs its requests. */
 export function layersOf(route: LayeredRoute): readonly Layer[] {
   return ROUTE_LAYERS[route].filter((layer: Layer) => layer !== 'logging' || route === 'sign.end-to-end');
 }

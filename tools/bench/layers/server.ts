@@ -1,4 +1,7 @@
-/** A worker that serves one hot route with only its first layers. */
+/**
+ * A worker process for `npm run bench -- --layers`. It serves one route with only the requested processing layers, such
+ * as authentication or logging, so that the cost of each layer can be measured.
+ */
 
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
@@ -44,15 +47,19 @@ export interface LayeredServer {
   readonly layers: readonly Layer[];
   readonly path: string;
   readonly sqliteFile: string;
-  /** For `sign.end-to-end`: a running keysigner, and the reference to the secret of its callers. */
+  /** For `sign.end-to-end`: the keysigner's URL, and a reference to the secret that authenticates calls to it. */
   readonly keysigner?: { readonly url: string; readonly secret: string };
   /** For `token.browserid`: the issuer's key as JSON. */
   readonly issuerKey?: string;
-  /** For `storage.read`: the address in the tokens, and the reference to the secret that signed them. */
+  /**
+   * For `storage.read`: the storage node URL that the tokens contain, and a reference to the secret that signed them.
+   */
   readonly node?: { readonly url: string; readonly secret: string };
 }
 
-/** Returns the response; undefined while a layer that it needs is missing. */
+/**
+ * Runs the enabled layers. A handler returns early, with undefined or a partial result, at the first disabled layer.
+ */
 type Handler = (request: FastifyRequest) => Promise<object | string | undefined>;
 
 const EMPTY = '{}';
@@ -121,6 +128,7 @@ async function sessionHandler(publicUrl: string, { layers, sqliteFile, keysigner
     if (!layers.includes('Hawk'))
       return reader.sessionWithAccount(storedTokenId(parseHawkHeader(authorization)?.id ?? ''), asked);
     const { uid, email, verified, generation, keysChangedAt } = (await tokens.session(asked)).live.account;
+    // A request without a body is a status poll. The remaining layers belong to certificate signing.
     if (rawBody === undefined) return { email, verified, emailVerified: verified, sessionVerified: verified };
     tokens.payload(asked, { contentType: 'application/json', body: rawBody });
     if (!layers.includes('validation')) return undefined;
@@ -165,7 +173,7 @@ function storageHandler({ layers, sqliteFile, node }: LayeredServer): Handler {
   const readSecret = () => readJsonSecret(node?.secret ?? '', signingSecretSchema);
   const secrets = createNodeSecrets({ nodes: [node?.url ?? ''], readSecret, now, log });
   const authenticate = createAuthentication({ secrets, now });
-  // The service also reads a user's collections only after a change.
+  // Like the real service, cache each user's collections until the user's data changes.
   const known = new Map<number, { readonly modified: number; readonly text: string }>();
   return async (request) => {
     if (!layers.includes('Hawk')) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Baseline worker for the log router: appends lines to a file and bulk-indexes them, without receiving, parsing or
- * rereading them.
+ * The baseline worker of the `logs.throughput` benchmark. It appends log lines to a file and bulk-indexes them in
+ * OpenSearch. Unlike the log router, it does not receive, parse or reread the lines.
  */
 
 import { open } from 'node:fs/promises';
@@ -25,14 +25,14 @@ handleParentRequests(async ({ file, searchUrl, lines }: BareLines) => {
   pool ??= new Pool(searchUrl, { connections: CALLS, pipelining: 1 });
   const entries = makeLines('bare', lines).map(({ id, text }) => ({
     text: `${text}\n`,
-    row: `{"create":{"_index":"picl-idp-lines-2026.12.22","_id":"${id}"}}\n${text}\n`,
+    bulkEntry: `{"create":{"_index":"picl-idp-lines-2026.12.22","_id":"${id}"}}\n${text}\n`,
   }));
   const startedAt = performance.now();
   await Promise.all([appendAll(file, entries), sendAll(pool, entries)]);
   return { perSecond: (1000 * lines) / (performance.now() - startedAt) };
 });
 
-type Entries = readonly { readonly text: string; readonly row: string }[];
+type Entries = readonly { readonly text: string; readonly bulkEntry: string }[];
 
 async function appendAll(path: string, entries: Entries): Promise<void> {
   const file = await open(path, 'a');
@@ -47,7 +47,7 @@ async function sendAll(search: Pool, entries: Entries): Promise<void> {
   let start = 0;
   const send = async () => {
     while (start < entries.length) {
-      const body = entries.slice(start, start + BULK_LINES).map(({ row }) => row);
+      const body = entries.slice(start, start + BULK_LINES).map(({ bulkEntry }) => bulkEntry);
       start += BULK_LINES;
       const response = await search.request({ method: 'POST', path: '/_bulk', body: body.join('') });
       await response.body.json();

@@ -26,13 +26,13 @@ const QUANTILE = 0.99;
 const INDEX = `picl-idp-lines-${new Date().toISOString().slice(0, 10).replaceAll('-', '.')}`;
 
 /**
- * Runs an agent, a router and a real OpenSearch on one host. The details show the baseline: the same lines sent
- * directly to OpenSearch.
+ * Runs a log agent, the log router and a real OpenSearch on one host. For comparison, it also reports the lag of lines
+ * sent directly to OpenSearch.
  */
 export const logsLag: BenchRow = {
   name: 'logs.lag',
-  bar: 10,
-  atMost: true,
+  targetRatio: 10,
+  lowerIsBetter: true,
   // Like Cassandra, OpenSearch needs Java and Maven.
   missing: missingForCassandra,
   run: async (bench) => {
@@ -42,10 +42,10 @@ export const logsLag: BenchRow = {
     await measureLag(bench, { searchUrl, write, prefix: 'first', lines: LINES / 4 });
     const value = await measureLag(bench, { searchUrl, write, prefix: 'whole', lines: LINES });
     const bulks = sendBulks(searchUrl);
-    const limit = await measureLag(bench, { searchUrl, write: bulks.write, prefix: 'bare', lines: LINES });
+    const baseline = await measureLag(bench, { searchUrl, write: bulks.write, prefix: 'bare', lines: LINES });
     await bulks.end();
-    const details = [`lag of OpenSearch alone: ${limit.toFixed(1)} s`];
-    return { value, limit: 1, ratio: value, unit: 's', details };
+    const details = [`lag of OpenSearch alone: ${baseline.toFixed(1)} s`];
+    return { value, baseline: 1, ratio: value, unit: 's', details };
   },
 };
 

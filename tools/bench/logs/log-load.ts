@@ -1,5 +1,6 @@
 /**
- * A worker that simulates both sides of a log router: the sending agents, and an OpenSearch that accepts every line.
+ * A worker for the `logs.throughput` benchmark. It simulates both sides of the log router: the agents that send lines,
+ * and an OpenSearch that accepts every line.
  */
 
 import { createServer } from 'node:http';
@@ -11,7 +12,7 @@ import { makeLines } from './sample-lines.ts';
 export interface LogLoad {
   readonly port: number;
   readonly identities: LogIdentities;
-  /** With 0, the request only returns the fake OpenSearch's URL. */
+  /** The number of lines to send. With 0, the worker only returns the URL of its fake OpenSearch. */
   readonly lines: number;
 }
 
@@ -22,7 +23,7 @@ export interface LogLoadReport {
 }
 
 const SENDERS = 8;
-/** The same RELP window as real agents. */
+/** The maximum number of unacknowledged lines per sender. Real agents use the same RELP window. */
 const WINDOW_LINES = 128;
 const LINE_END = 10;
 const STORED = '{"create":{"status":201}}';
@@ -37,6 +38,7 @@ const search = createServer((request, response) => {
     for (let at = bytes.indexOf(LINE_END); at !== -1; at = bytes.indexOf(LINE_END, at + 1)) rows += 1;
   });
   request.on('end', () => {
+    // A bulk request has two lines per document: the action and the source.
     found += rows / 2;
     response.end(`{"items":[${Array(rows / 2).fill(STORED)}]}`);
     onFound();

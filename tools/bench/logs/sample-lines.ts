@@ -1,4 +1,4 @@
-/** Generates sample log lines like those of a busy webhead. */
+/** Generates log lines for the logging benchmarks, modeled on the request logs of the accounts API. */
 
 export interface SampleLine {
   readonly id: string;

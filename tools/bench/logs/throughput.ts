@@ -13,26 +13,28 @@ const LINES = 20_000;
 const ROUNDS = 7;
 
 /**
- * Runs one router on one core. The baseline appends the same lines to a file and bulk-indexes them on that core. A
- * region logs at most 2,000 lines per second, a tenth of the target.
+ * Runs one router on one core. The baseline appends the same lines to a file and bulk-indexes them on that core. The
+ * target is about ten times a region's peak of 2,000 lines per second.
  */
 export const logsThroughput: BenchRow = {
   name: 'logs.throughput',
-  bar: 0.05,
+  targetRatio: 0.05,
   run: async (bench) => {
     const identities = await makeIdentities(bench.folder);
     const load = startLogLoad(bench, LOAD_CORE);
-    const bare = startBareLines(bench, CORE);
+    const baselineWorker = startBareLines(bench, CORE);
+    // A run without lines only returns the URL of the worker's fake OpenSearch.
     const { searchUrl } = await load.run({ port: 0, identities, lines: 0 });
     const port = await startRouter(bench, { searchUrl, certificate: identities.reference, core: CORE });
     const lines = bench.count(LINES);
     const measureBaseline = async () =>
-      (await bare.run({ file: join(bench.folder, 'bare'), searchUrl, lines })).perSecond;
+      (await baselineWorker.run({ file: join(bench.folder, 'bare'), searchUrl, lines })).perSecond;
     const measureRouter = async () => (await load.run({ port, identities, lines })).perSecond;
+    // Warm up both.
     await measureBaseline();
     await measureRouter();
     return {
-      ...(await compareWithBaseline(bench, { rounds: ROUNDS, bare: measureBaseline, load: measureRouter })),
+      ...(await compareWithBaseline(bench, { rounds: ROUNDS, measureBaseline, measure: measureRouter })),
       unit: 'lines/s',
     };
   },

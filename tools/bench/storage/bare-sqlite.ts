@@ -1,6 +1,6 @@
 /**
- * Baseline worker for the storage service: writes the same records directly to SQLite, with the same tables, pragmas
- * and transactions.
+ * A baseline worker for the Sync storage benchmarks. It writes records directly to SQLite, with the tables, pragmas and
+ * transactions that the storage service uses.
  */
 
 import type { DatabaseSync } from 'node:sqlite';
@@ -10,28 +10,30 @@ import { makeRecords, type SampleRecord } from './records.ts';
 
 export interface BareStorageWork {
   readonly file: string;
-  /** Each user's `records` records are written in one transaction. Both counts must stay the same for a given file. */
+  /** The number of users. `users` and `records` must be the same in every request for one file. */
   readonly users: number;
+  /** The number of records per user, which are written in one transaction. */
   readonly records: number;
   /** Rewrites the records for this long. If unset, writes them once. */
   readonly ms?: number;
 }
 
+/** The open database and its generated records, reused between requests. */
 let open:
-  | { readonly file: string; readonly made: RecordsByUser; readonly write: ReturnType<typeof prepareWrite> }
+  | { readonly file: string; readonly recordsByUser: RecordsByUser; readonly write: ReturnType<typeof prepareWrite> }
   | undefined;
 type RecordsByUser = readonly (readonly SampleRecord[])[];
 
 handleParentRequests(async ({ file, users, records, ms = 0 }: BareStorageWork) => {
   if (open?.file !== file) {
-    const made = Array.from({ length: users }, (_, user) => makeRecords(user * records, records));
-    open = { file, made, write: prepareWrite(openRecords(file)) };
+    const recordsByUser = Array.from({ length: users }, (_, user) => makeRecords(user * records, records));
+    open = { file, recordsByUser, write: prepareWrite(openRecords(file)) };
   }
   const startedAt = performance.now();
   let count = 0;
   while (count < users || performance.now() - startedAt < ms) {
     const user = count % users;
-    open.write(user + 1, open.made[user] ?? []);
+    open.write(user + 1, open.recordsByUser[user] ?? []);
     count += 1;
   }
   return { perSecond: (1000 * count) / (performance.now() - startedAt) };

@@ -1,4 +1,4 @@
-/** Sends individual users' requests to the storage service under test. */
+/** An HTTP client that sends single signed requests to the Sync storage service in a benchmark. */
 
 import { Agent, request as httpRequest } from 'node:http';
 import type { StorageService } from './environment.ts';
@@ -20,9 +20,10 @@ export interface Response {
 
 const agent = new Agent({ keepAlive: true });
 
-/** Sends a request and reads its response, without keeping it. */
+/** Sends a request and reads the whole response, but keeps only the start of the body. */
 export function send(service: StorageService, { uid, method, path, body }: UserCall): Promise<Response> {
   const { path: resource, headers: line } = service.request(method, uid, path);
+  // The signature comes as a raw header line, so strip the header name.
   const headers = { authorization: line.slice(line.indexOf(' ') + 1).trim(), 'content-type': 'application/json' };
   return new Promise((resolve, reject) => {
     const request = httpRequest(service.url + resource, { method, headers, agent }, (response) => {

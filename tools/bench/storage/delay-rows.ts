@@ -1,4 +1,7 @@
-/** Benchmarks how long the most expensive requests of one user delay another user. */
+/**
+ * The `storage.delay` benchmark: measures how long one user's most expensive Sync storage requests delay another user,
+ * the bystander.
+ */
 
 import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as wait } from 'node:timers/promises';
@@ -14,14 +17,16 @@ const [HEAVY, BYSTANDER] = [1, 2];
 const LONG_RECORDS = 300_000;
 const BYSTANDER_PAUSE_MS = 5;
 const AT_ONCE = 10;
-/** A checkpoint, or the next step of a commit, may follow the response. */
+/**
+ * How long to keep measuring after a load. A SQLite checkpoint, or the rest of a commit, may run after the response.
+ */
 const AFTERMATH_MS = 1500;
 
-/** The longest that another user waited for a read or a write. */
+/** Reports the bystander's highest read or write latency over all loads. */
 export const storageDelay: BenchRow = {
   name: 'storage.delay',
-  bar: 250,
-  atMost: true,
+  targetRatio: 250,
+  lowerIsBetter: true,
   run: async (bench) => {
     const fill = (file: string) =>
       fillCollection(file, { uid: HEAVY, name: 'long', records: bench.count(LONG_RECORDS) });
@@ -31,25 +36,29 @@ export const storageDelay: BenchRow = {
     let value = 0;
     for (const [name, load] of Object.entries(loadsOf(bench, service))) {
       bench.progress(name);
+      // Reset the service's event loop statistics.
       await readLoopDelay(served, { withCpu: true });
       const longest = await longestWaitDuring(service, () => load().then(() => wait(bench.ms(AFTERMATH_MS))));
       const { longest: blocked, longestCpu } = await readLoopDelay(served);
       details.push(
-        `${name}: ${longest.toFixed(0)} ms; longest step ${blocked.toFixed(0)} ms, ${longestCpu.toFixed(0)} ms of CPU`,
+        `${name}: ${longest.toFixed(0)} ms; longest event loop delay ${blocked.toFixed(0)} ms, ${longestCpu.toFixed(0)} ms of CPU`,
       );
       value = Math.max(value, longest);
     }
-    return { value, limit: 1, ratio: value, unit: 'ms', details };
+    return { value, baseline: 1, ratio: value, unit: 'ms', details };
   },
 };
 
-/** In the order in which they run: later ones use the records of earlier ones. */
+/**
+ * Returns the heavy user's loads by name. Their order matters, because later loads use the records of earlier loads.
+ */
 function loadsOf(bench: Workbench, service: StorageService): Readonly<Record<string, () => Promise<unknown>>> {
   const ask = (method: UserCall['method'], path: string, records?: readonly object[]) =>
     sendOk(service, { uid: HEAVY, method, path, ...(records === undefined ? {} : { body: JSON.stringify(records) }) });
   const uploads = bench.count(LIMITS.max_total_records / LIMITS.max_post_records);
   const uploadBatch = async (name: string, recordsEach: number) => {
     const payload = 'x'.repeat(Math.floor(LIMITS.max_post_bytes / recordsEach) - 30);
+    // `batch=true` starts a batch. The response contains the batch id for the following uploads.
     let batch = 'true';
     for (let upload = 0; upload < uploads; upload += 1) {
       const records = Array.from({ length: recordsEach }, (_, index) => ({ id: `${index}-${upload}`, payload }));
@@ -59,7 +68,7 @@ function loadsOf(bench: Workbench, service: StorageService): Readonly<Record<str
     await ask('POST', `/storage/${name}?batch=${batch}&commit=true`, []);
   };
   const largeIds = Array.from({ length: uploads }, (_, upload) => `0-${upload}`);
-  // Made in advance: this process also measures the other user's waits.
+  // Build the large bodies in advance, so that building them does not inflate the latency that this process measures.
   const manyIds = Buffer.from(
     JSON.stringify(Array.from({ length: bench.count(170_000) }, (_, index) => ({ id: index.toString(16) }))),
   );
@@ -74,6 +83,7 @@ function loadsOf(bench: Workbench, service: StorageService): Readonly<Record<str
     'no load': async () => undefined,
     'batch of 10,000 records and 250 MiB': () => uploadBatch('many', LIMITS.max_post_records),
     'batch of 100 records of 2.5 MiB, during a backup': async () => {
+      // An open read transaction simulates the backup.
       using snapshot = new DatabaseSync(service.file, { readOnly: true });
       snapshot.exec('BEGIN; SELECT count(*) FROM sqlite_schema');
       await uploadBatch('large', 1);
@@ -100,7 +110,7 @@ function loadsOf(bench: Workbench, service: StorageService): Readonly<Record<str
   };
 }
 
-/** @returns ms */
+/** Alternates bystander writes and reads while the load runs, and returns their highest latency in ms. */
 async function longestWaitDuring(service: StorageService, load: () => Promise<unknown>): Promise<number> {
   let [longest, isOver] = [0, false];
   const askOften = async () => {

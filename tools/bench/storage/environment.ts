@@ -1,4 +1,4 @@
-/** Starts a storage service with a seeded database, and signs requests for its users. */
+/** Starts the Sync storage service with a seeded database for a benchmark, and signs requests for its users. */
 
 import { mkdtemp } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ import { createDataFolder, type Services, startServices } from '../services.ts';
 import type { Workbench } from '../workbench.ts';
 import { fillRecords } from './fill-records.ts';
 
-/** Longer than any benchmark. */
+/** The token lifetime, which is longer than any benchmark. */
 const TOKEN_SECONDS = 86_400;
 const SALT = 'a1b2c3';
 const NONCE = 'j4h3g2';

@@ -7,11 +7,14 @@ import { COLLECTION_NAMES, makeRecords } from './records.ts';
 const SHARES: Readonly<Record<string, number>> = { history: 0.7, bookmarks: 0.2, passwords: 0.05, forms: 0.05 };
 const BATCH_RECORDS = 10_000;
 const USERS_PER_TRANSACTION = 50;
-/** The last commit and checkpoint flush the file; otherwise the service's first checkpoint would wait for that. */
+/**
+ * Commits, and then flushes the file to disk with one synchronous write and a checkpoint. Otherwise the service's first
+ * checkpoint would have to flush all the seeded data.
+ */
 const FINISH =
   'COMMIT; PRAGMA synchronous = FULL; INSERT OR REPLACE INTO probe (id, filler) VALUES (1, randomblob(16)); PRAGMA wal_checkpoint(TRUNCATE)';
 
-/** The data is not durable until this function returns. */
+/** Adds users with about `recordsEach` records each. The data is not durable until this function returns. */
 export function fillRecords(
   file: string,
   { users, recordsEach }: { readonly users: number; readonly recordsEach: number },

@@ -17,34 +17,41 @@ const MEMORY_EVERY_MS = 50;
 /** Compares the upload time with writing the same records directly to SQLite. */
 export const storageFirstSync: BenchRow = {
   name: 'storage.first-sync',
-  bar: 4,
-  atMost: true,
+  targetRatio: 4,
+  lowerIsBetter: true,
   run: async (bench) => {
     const service = await startStorage(bench, { users: 1, recordsEach: 1, reportsDelay: true });
-    const bare = startBareStorage(bench);
+    const baselineWorker = startBareStorage(bench);
     const bodies = uploadsOf(bench.count(RECORDS));
-    const samples: { value: number; limit: number; uploadStop: number; readSeconds: number; readStop: number }[] = [];
+    const samples: {
+      value: number;
+      baseline: number;
+      uploadStallMs: number;
+      readSeconds: number;
+      readStallMs: number;
+    }[] = [];
     for (let round = 0; round < bench.rounds(ROUNDS); round += 1) {
       const uid = 100 + round;
       const work = { users: bodies.length, records: UPLOAD_RECORDS, file: `${bench.folder}/bare-${round}.sqlite` };
-      const limit = bodies.length / (await bare.run(work)).perSecond;
+      const baseline = bodies.length / (await baselineWorker.run(work)).perSecond;
       const longestStall = async () => (await readLoopDelay(service.services.process('syncstorage'))).longest;
+      // Each call reports the delay since the previous call, so this one only resets the measurement.
       await longestStall();
       const value = await secondsOf(() => uploadAll(service, uid, bodies));
-      const uploadStop = await longestStall();
+      const uploadStallMs = await longestStall();
       const readSeconds = await secondsOf(() => readAll(service, uid));
-      samples.push({ value, limit, uploadStop, readSeconds, readStop: await longestStall() });
+      samples.push({ value, baseline, uploadStallMs, readSeconds, readStallMs: await longestStall() });
       bench.progress(`round ${round + 1}: ${value.toFixed(1)} s`);
     }
     const medianOf = (name: keyof (typeof samples)[number]) => median(samples.map((one) => one[name]));
     return {
       value: medianOf('value'),
-      limit: medianOf('limit'),
-      ratio: median(samples.map(({ value, limit }) => value / limit)),
+      baseline: medianOf('baseline'),
+      ratio: median(samples.map(({ value, baseline }) => value / baseline)),
       unit: 's',
       details: [
-        `longest event loop delay during the upload: ${medianOf('uploadStop').toFixed(0)} ms`,
-        `download in one response: ${medianOf('readSeconds').toFixed(1)} s, longest event loop delay ${medianOf('readStop').toFixed(0)} ms`,
+        `longest event loop delay during the upload: ${medianOf('uploadStallMs').toFixed(0)} ms`,
+        `download in one response: ${medianOf('readSeconds').toFixed(1)} s, longest event loop delay ${medianOf('readStallMs').toFixed(0)} ms`,
       ],
     };
   },
@@ -53,8 +60,8 @@ export const storageFirstSync: BenchRow = {
 /** Peak memory during simultaneous first syncs. */
 export const storageMemory: BenchRow = {
   name: 'storage.memory',
-  bar: 90,
-  atMost: true,
+  targetRatio: 90,
+  lowerIsBetter: true,
   run: async (bench) => {
     const service = await startStorage(bench, { users: 1, recordsEach: 1 });
     const { pid } = service.services.process('syncstorage');
@@ -69,7 +76,7 @@ export const storageMemory: BenchRow = {
     await Promise.all(syncs);
     isOver = true;
     await watching;
-    return { value, limit: 1, ratio: value, unit: 'MB', details: [`${before.toFixed(0)} MB before`] };
+    return { value, baseline: 1, ratio: value, unit: 'MB', details: [`${before.toFixed(0)} MB before`] };
   },
 };
 

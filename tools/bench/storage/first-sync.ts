@@ -1,4 +1,6 @@
-/** Simulates a first sync: one device uploads all its records, and another downloads them. */
+/**
+ * Simulates a first sync for the storage benchmarks: one device uploads all its records, and another downloads them.
+ */
 
 import { LIMITS } from '../../../app/services/syncstorage/limits.ts';
 import type { StorageService } from './environment.ts';
@@ -17,6 +19,7 @@ export function uploadsOf(records: number): readonly string[] {
 /** Uploads the bodies in batches of the maximum size. */
 export async function uploadAll(service: StorageService, uid: number, bodies: readonly string[]): Promise<void> {
   const uploadsInBatch = LIMITS.max_total_records / LIMITS.max_post_records;
+  // `batch=true` starts a batch. The response contains the batch id for the following uploads.
   let batch = 'true';
   for (const [index, body] of bodies.entries()) {
     const isLast = (index + 1) % uploadsInBatch === 0 || index === bodies.length - 1;
@@ -41,6 +44,7 @@ async function sendRequest(
   { uid, path, body }: { readonly uid: number; readonly path: string; readonly body?: string },
 ): Promise<string> {
   const { path: resource, headers } = request(method, uid, path);
+  // The signature comes as a raw header line, so strip the header name.
   const authorization = headers.slice(headers.indexOf(' ') + 1).trim();
   const response = await fetch(url + resource, {
     method,

@@ -1,4 +1,7 @@
-/** Benchmarks the storage service's peak memory under clients that send too much, stall, or never read. */
+/**
+ * The `storage.flood` benchmark: measures the Sync storage service's peak memory while clients send too much, stall, or
+ * never read.
+ */
 
 import { readFile } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
@@ -13,11 +16,14 @@ const BYSTANDER = 1000;
 const PAYLOAD_BYTES = 2_600_000;
 const SETTLE_MS = 2000;
 
-/** Peak resident memory. The connections of each load stay open during the later ones, and another user must be served after each. */
+/**
+ * Runs the loads in order and leaves their connections open, so that the effects add up. After each load, an upload by
+ * an unrelated user must still succeed.
+ */
 export const storageFlood: BenchRow = {
   name: 'storage.flood',
-  bar: 200,
-  atMost: true,
+  targetRatio: 200,
+  lowerIsBetter: true,
   run: async (bench) => {
     const service = await startStorage(bench, { users: 1, recordsEach: 1 });
     const { pid } = service.services.process('syncstorage');
@@ -30,7 +36,7 @@ export const storageFlood: BenchRow = {
       details.push(`after ${name}: ${await peakMemoryOf(pid)} MB`);
     }
     const value = await peakMemoryOf(pid);
-    return { value, limit: 1, ratio: value, unit: 'MB', details };
+    return { value, baseline: 1, ratio: value, unit: 'MB', details };
   },
 };
 
@@ -56,6 +62,7 @@ function loadsOf(bench: Workbench, service: StorageService): Readonly<Record<str
     const request = service.request(method, uid, path);
     return `${method} ${request.path} HTTP/1.1\r\nhost: ${host}\r\n${request.headers}`;
   };
+  // The body is one byte shorter than its declared length.
   const unfinished = [`content-length: ${PAYLOAD_BYTES + 1}\r\n\r\n`, Buffer.alloc(PAYLOAD_BYTES, 'x')];
   const longQuery = Array.from({ length: 3500 }, (_, index) => index.toString(36)).join('&');
   const eachUser = (ask: (uid: number) => Promise<unknown>) =>
@@ -89,7 +96,7 @@ function loadsOf(bench: Workbench, service: StorageService): Readonly<Record<str
   };
 }
 
-/** MB */
+/** Returns the peak resident memory of a process in MB. */
 async function peakMemoryOf(pid: number): Promise<number> {
   const status = await readFile(`/proc/${pid}/status`, 'utf8');
   return Math.round(Number(/^VmHWM:\s+(\d+) kB$/m.exec(status)?.[1]) / 1024);

@@ -1,4 +1,4 @@
-/** Benchmarks whether reading a list takes time in proportion to its length. */
+/** The `storage.list` benchmark: checks that the cost of listing a Sync collection grows linearly with its size. */
 
 import { type BenchRow, median } from '../bench-row.ts';
 import { cpuTimeOf } from '../cpu-time.ts';
@@ -10,7 +10,10 @@ const SHORT = 30_000;
 const TIMES_LONGER = 10;
 const ROUNDS = 3;
 const UID = 1;
-/** The filters let all records through, except the last, which lets none. */
+/**
+ * The query strings to measure. The last query matches no record. The time filters of the other queries match every
+ * record.
+ */
 const QUERIES = [
   'full=1',
   'full=1&sort=oldest&newer=1',
@@ -22,11 +25,14 @@ const QUERIES = [
   'sort=index&older=1',
 ];
 
-/** CPU time for 300,000 records against 30,000, with the query for which that ratio is worst. */
+/**
+ * Compares the CPU time to list 300,000 records with the CPU time to list 30,000, and reports the query with the worst
+ * ratio.
+ */
 export const storageList: BenchRow = {
   name: 'storage.list',
-  bar: 12,
-  atMost: true,
+  targetRatio: 12,
+  lowerIsBetter: true,
   run: async (bench) => {
     const records = bench.count(SHORT);
     const service = await startStorage(bench, {
@@ -41,25 +47,26 @@ export const storageList: BenchRow = {
     const cpuMsOf = async (path: string, times: number) => {
       const before = await cpuTimeOf(pid);
       for (let time = 0; time < times; time += 1) await readAllPages(service, path);
-      // The clock ticks every 10 ms, which a brief run may not reach.
+      // CPU time has a resolution of 10 ms, so a smoke test may measure 0. Use at least 1 to keep the ratio finite.
       return Math.max(1, (await cpuTimeOf(pid)) - before) / times;
     };
-    const results: { query: string; value: number; limit: number; ratio: number }[] = [];
+    const results: { query: string; value: number; baseline: number; ratio: number }[] = [];
     for (const query of QUERIES) {
       bench.progress(query);
+      // Warm up.
       await readAllPages(service, `/storage/short?${query}`);
       const [shorts, longs]: [number[], number[]] = [[], []];
       for (let round = 0; round < bench.rounds(ROUNDS); round += 1) {
         shorts.push(await cpuMsOf(`/storage/short?${query}`, TIMES_LONGER));
         longs.push(await cpuMsOf(`/storage/long?${query}`, 1));
       }
-      results.push({ query, value: median(longs), limit: median(shorts), ratio: median(longs) / median(shorts) });
+      results.push({ query, value: median(longs), baseline: median(shorts), ratio: median(longs) / median(shorts) });
     }
-    const { value, limit, ratio } = results.reduce((worst, one) => (one.ratio > worst.ratio ? one : worst));
+    const { value, baseline, ratio } = results.reduce((worst, one) => (one.ratio > worst.ratio ? one : worst));
     const details = results.map(
-      (one) => `${one.query}: ${one.limit.toFixed(0)} and ${one.value.toFixed(0)} ms, ${one.ratio.toFixed(1)} times`,
+      (one) => `${one.query}: ${one.baseline.toFixed(0)} and ${one.value.toFixed(0)} ms, ${one.ratio.toFixed(1)} times`,
     );
-    return { value, limit, ratio, unit: 'ms of CPU', details };
+    return { value, baseline, ratio, unit: 'ms of CPU', details };
   },
 };
 

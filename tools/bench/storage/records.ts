@@ -2,7 +2,7 @@
 
 import { createHash } from 'node:crypto';
 
-/** A bookmark or history record is 0.3 to 1.0 KB. */
+/** The ciphertext sizes give records of 0.3 to 1.0 KB, like real bookmark and history records. */
 const CIPHERTEXT_BYTES_MIN = 144;
 const CIPHERTEXT_BYTES_SPREAD = 480;
 const DIGEST_BYTES = 64;

@@ -1,4 +1,4 @@
-/** Benchmarks of the storage service's everyday reads and writes. */
+/** Benchmarks of the Sync storage service's everyday reads and writes. */
 
 import { type BenchResult, type BenchRow, compareWithBaseline } from '../bench-row.ts';
 import { type CpuMeter, createCpuMeter } from '../cpu-time.ts';
@@ -19,19 +19,20 @@ const CONNECTIONS = 10;
 const ROUNDS = 9;
 const SLICE_MS = 700;
 
-/** A named factory, so that benchmarks can reuse the service through `bench.shared`. */
+/** `bench.shared` caches by function identity, so benchmarks that share this service must pass the same function. */
 const startWithUsers = (bench: Workbench) =>
   startStorage(bench, { users: bench.count(USERS), recordsEach: BATCH_RECORDS });
 
+/** Compares batch uploads with writing the same records directly to SQLite. */
 export const storageWrite: BenchRow = {
   name: 'storage.write',
-  bar: 0.5,
+  targetRatio: 0.5,
   run: async (bench) => {
     const service = await bench.shared(startWithUsers);
     const users = bench.count(USERS);
-    const bare = startBareStorage(bench);
+    const baselineWorker = startBareStorage(bench);
     const work = { file: `${bench.folder}/bare.sqlite`, users, records: BATCH_RECORDS };
-    const measureBaseline = async () => (await bare.run({ ...work, ms: bench.ms(SLICE_MS) })).perSecond;
+    const measureBaseline = async () => (await baselineWorker.run({ ...work, ms: bench.ms(SLICE_MS) })).perSecond;
     return { ...(await against(bench, measureBaseline, uploads(service, users, BATCH_RECORDS))), unit: 'batches/s' };
   },
 };
@@ -41,21 +42,22 @@ export const storageWrite: BenchRow = {
  */
 export const storageRead: BenchRow = {
   name: 'storage.read',
-  bar: 0.45,
+  targetRatio: 0.45,
   run: async (bench) => {
     const service = await bench.shared(startWithUsers);
     const { url } = await startBareRoute(bench).run({ processes: 1 });
     const reads = lookUps(service, bench.count(USERS));
     const measureBaseline = () => measureRate(bench, { ...reads, url });
+    // Warm up the baseline server.
     await measureBaseline();
     return { ...(await against(bench, measureBaseline, reads)), unit: 'requests/s' };
   },
 };
 
-/** Reads and small uploads with a thousand users, compared with ten. */
+/** Compares the throughput of reads and small uploads for a thousand users with a baseline of ten users. */
 export const storageGrowth: BenchRow = {
   name: 'storage.growth',
-  bar: 0.9,
+  targetRatio: 0.9,
   run: async (bench) => {
     const loadOf = async (whole: number) => {
       const users = bench.count(whole);
@@ -63,23 +65,29 @@ export const storageGrowth: BenchRow = {
       const service = await startStorage(bench, { users, recordsEach: bench.count(RECORDS_EACH) });
       const [reads, writes] = [lookUps(service, users), uploads(service, users, INCREMENTAL_RECORDS)];
       const meter = createCpuMeter(service.services);
-      const both = async () =>
+      // The harmonic mean is the rate of an even mix of reads and writes.
+      const measureMixedRate = async () =>
         2 / (1 / (await measureRate(bench, reads, meter)) + 1 / (await measureRate(bench, writes, meter)));
       // Warm up every user: their first requests verify the token and insert new records.
       for (const workload of [reads, writes])
         for (let answered = 0; answered < users; )
           answered += (await measureRate(bench, workload)) * (bench.ms(SLICE_MS) / 1000);
-      return { both, meter };
+      return { measureMixedRate, meter };
     };
     const [few, many] = [await loadOf(FEW), await loadOf(MANY)];
-    const result = await compareWithBaseline(bench, { rounds: ROUNDS, bare: few.both, load: many.both });
-    return { ...result, unit: 'requests/s', processorMs: many.meter.perRequest() };
+    const result = await compareWithBaseline(bench, {
+      rounds: ROUNDS,
+      measureBaseline: few.measureMixedRate,
+      measure: many.measureMixedRate,
+    });
+    return { ...result, unit: 'requests/s', cpuMsPerRequest: many.meter.perRequest() };
   },
 };
 
 interface Workload {
   readonly url: string;
   readonly method: 'GET' | 'POST';
+  /** The pre-signed requests, which the load generator sends round-robin. */
   readonly ready: readonly PresignedRequest[];
 }
 
@@ -100,17 +108,18 @@ function uploads(service: StorageService, users: number, records: number): Workl
 
 async function against(
   bench: Workbench,
-  bare: () => Promise<number>,
+  measureBaseline: () => Promise<number>,
   workload: Workload & Pick<StorageService, 'services'>,
 ): Promise<Omit<BenchResult, 'unit'>> {
+  // Warm up the service.
   await measureRate(bench, workload);
   const meter = createCpuMeter(workload.services);
   const result = await compareWithBaseline(bench, {
     rounds: ROUNDS,
-    bare,
-    load: () => measureRate(bench, workload, meter),
+    measureBaseline,
+    measure: () => measureRate(bench, workload, meter),
   });
-  return { ...result, processorMs: meter.perRequest() };
+  return { ...result, cpuMsPerRequest: meter.perRequest() };
 }
 
 /** @returns responses per second */

@@ -1,4 +1,7 @@
-/** Baseline worker for the token server: verifies assertions sequentially, with our code or with Mozilla's library. */
+/**
+ * A baseline worker for the token server benchmarks. It verifies BrowserID assertions sequentially, with our code or
+ * with Mozilla's library.
+ */
 
 import { registerHooks } from 'node:module';
 import { join } from 'node:path';
@@ -8,11 +11,13 @@ import { verifyByLibrary } from '../../../test/support/browserid-library.ts';
 import { handleParentRequests } from '../parent-requests.ts';
 
 export interface Verification {
+  /** The verifier to use. */
   readonly by: 'us' | 'library';
   readonly assertions: readonly string[];
   readonly audience: string;
-  /** The issuer's BrowserID support document. */
+  /** The issuer's BrowserID support document, which contains its public key. */
   readonly document: Readonly<Record<string, unknown>>;
+  /** How long to run. */
   readonly ms: number;
 }
 

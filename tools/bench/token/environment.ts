@@ -1,4 +1,7 @@
-/** Starts token servers on seeded stores and builds their load. The requests only read, so no dbwriter runs. */
+/**
+ * Starts Sync token servers on seeded stores for benchmarks, and builds their load. The requests only read, so the
+ * dbwriter service is not started.
+ */
 
 import { join } from 'node:path';
 import type { Load } from '../generator.ts';
@@ -18,7 +21,9 @@ interface ServerOptions {
   readonly users?: number;
   /** Pins the server to this core. @default all cores */
   readonly core?: number | undefined;
-  /** Needed for `loopDelay`. It costs the server a timer every millisecond. @default false */
+  /**
+   * Enables `TokenServer.loopDelay`, at the cost of a timer that fires every millisecond in the server. @default false
+   */
   readonly reportsDelay?: boolean;
 }
 

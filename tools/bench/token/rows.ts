@@ -1,5 +1,6 @@
 /**
- * Token server benchmarks: requests from users with an assigned node, compared with only verifying their assertions.
+ * Benchmarks of the Sync token server. All requests come from users who already have a storage node. Most baselines
+ * only verify the same BrowserID assertions.
  */
 
 import { availableParallelism } from 'node:os';
@@ -20,26 +21,27 @@ const LIBRARY_ROUNDS = 3;
 const LIBRARY_MS = 3000;
 const LAG_ROUNDS = 3;
 const LAG_MS = 5000;
+/** The load during `token.loop-lag`, as a fraction of the server's maximum throughput. */
 const LAG_LOAD = 0.9;
 const HEARTBEATS_PER_SECOND = 100;
 
 export const tokenBrowserId: BenchRow = {
   name: 'token.browserid',
-  bar: 0.5,
+  targetRatio: 0.5,
   run: (bench) => againstVerification(bench, {}),
 };
 
 export const tokenOneCore: BenchRow = {
   name: 'token.one-core',
-  bar: 0.5,
+  targetRatio: 0.5,
   run: (bench) => againstVerification(bench, { core: 0 }),
 };
 
 /** Compares whole requests with verification by `browserid-local-verify`, both on all cores. */
 export const tokenVsLibrary: BenchRow = {
   name: 'token.vs-library',
-  bar: 8,
-  run: (bench) => againstVerification(bench, { by: 'library', rounds: LIBRARY_ROUNDS, bareMs: LIBRARY_MS }),
+  targetRatio: 8,
+  run: (bench) => againstVerification(bench, { by: 'library', rounds: LIBRARY_ROUNDS, baselineMs: LIBRARY_MS }),
 };
 
 interface Comparison {
@@ -48,7 +50,7 @@ interface Comparison {
   /** Pins the server and the verifier to this core. @default all cores */
   readonly core?: number;
   readonly rounds?: number;
-  readonly bareMs?: number;
+  readonly baselineMs?: number;
 }
 
 const serveFew = async (bench: Workbench) => (await bench.shared(openTokenEnvironment)).serve();
@@ -59,35 +61,36 @@ const startProber = (bench: Workbench) => startGenerator(bench);
 /** Compares one server's throughput with raw verification on the same cores. */
 async function againstVerification(
   bench: Workbench,
-  { by = 'us', core, rounds = ROUNDS, bareMs = SLICE_MS }: Comparison,
+  { by = 'us', core, rounds = ROUNDS, baselineMs = SLICE_MS }: Comparison,
 ): Promise<BenchResult> {
   const environment = await bench.shared(openTokenEnvironment);
   const server = await (core === undefined ? bench.shared(serveFew) : environment.serve({ core }));
   const generator = core === undefined ? bench.shared(startGenerator) : startGenerator(bench, CORES - 1);
   const verifiers = core === undefined ? bench.shared(startVerifiers) : [startBareVerification(bench, core)];
-  const bare = () => rateOfAll(verifiers, environment.verification(by, bareMs));
+  const measureBaseline = () => rateOfAll(verifiers, environment.verification(by, baselineMs));
   await generator.run(server.load({ ms: WARM_UP_MS }));
-  await bare();
+  await measureBaseline();
   const meter = createCpuMeter(server.services);
-  const load = async () => expectOk(await meter.during(() => generator.run(server.load({ ms: LOAD_MS }))));
-  const result = await compareWithBaseline(bench, { rounds, bare, load });
-  return { ...result, unit: 'tokens/s', processorMs: meter.perRequest() };
+  const measure = async () => expectOk(await meter.during(() => generator.run(server.load({ ms: LOAD_MS }))));
+  const result = await compareWithBaseline(bench, { rounds, measureBaseline, measure });
+  return { ...result, unit: 'tokens/s', cpuMsPerRequest: meter.perRequest() };
 }
 
 /** Compares our verifier with `browserid-local-verify`, in one process each. */
 export const verifyVsLibrary: BenchRow = {
   name: 'verify.vs-library',
-  bar: 15,
+  targetRatio: 15,
   run: async (bench) => {
     const { verification } = await bench.shared(openTokenEnvironment);
     const verifier = startBareVerification(bench);
     const by = async (who: Verification['by'], ms: number) => (await verifier.run(verification(who, ms))).perSecond;
+    // Warm up both verifiers.
     await by('us', SLICE_MS);
     await by('library', SLICE_MS);
     const result = await compareWithBaseline(bench, {
       rounds: LIBRARY_ROUNDS,
-      bare: () => by('library', LIBRARY_MS),
-      load: () => by('us', LOAD_MS),
+      measureBaseline: () => by('library', LIBRARY_MS),
+      measure: () => by('us', LOAD_MS),
     });
     return { ...result, unit: 'assertions/s' };
   },
@@ -96,12 +99,12 @@ export const verifyVsLibrary: BenchRow = {
 /** Health check latency while the server runs at 90 % of its capacity. */
 export const tokenLoopLag: BenchRow = {
   name: 'token.loop-lag',
-  bar: 5,
-  atMost: true,
+  targetRatio: 5,
+  lowerIsBetter: true,
   run: async (bench) => {
     const { idle, loaded, loopDelay, perSecond } = await lagOf(bench);
     const details = [`p99 event loop delay at ${perSecond.toFixed(0)} tokens/s: ${loopDelay.toFixed(1)} ms`];
-    return { value: loaded, limit: idle, ratio: loaded / idle, unit: 'ms p99', details };
+    return { value: loaded, baseline: idle, ratio: loaded / idle, unit: 'ms p99', details };
   },
 };
 
@@ -118,6 +121,7 @@ async function lagOf(bench: Workbench) {
   const samples: { idle: number; loaded: number; loopDelay: number }[] = [];
   for (let round = 0; round < bench.rounds(LAG_ROUNDS); round += 1) {
     const idle = await probeHeartbeat();
+    // Reset the event loop statistics.
     await server.loopDelay();
     const load = server.load({ ms: LAG_MS, rate: perSecond });
     const [report, loaded] = await Promise.all([generator.run(load), probeHeartbeat()]);
@@ -130,9 +134,10 @@ async function lagOf(bench: Workbench) {
   return { perSecond, idle: medianOf('idle'), loaded: medianOf('loaded'), loopDelay: medianOf('loopDelay') };
 }
 
+/** Compares the throughput for a million stored users with a baseline of a thousand. */
 export const tokenGrowth: BenchRow = {
   name: 'token.growth',
-  bar: 0.9,
+  targetRatio: 0.9,
   run: async (bench) => {
     const { serve } = await bench.shared(openTokenEnvironment);
     const few = await bench.shared(serveFew);
@@ -143,9 +148,9 @@ export const tokenGrowth: BenchRow = {
     for (const server of [few, many]) await runLoad(server, WARM_UP_MS);
     const result = await compareWithBaseline(bench, {
       rounds: ROUNDS,
-      bare: async () => expectOk(await runLoad(few, LOAD_MS)),
-      load: async () => expectOk(await meter.during(() => runLoad(many, LOAD_MS))),
+      measureBaseline: async () => expectOk(await runLoad(few, LOAD_MS)),
+      measure: async () => expectOk(await meter.during(() => runLoad(many, LOAD_MS))),
     });
-    return { ...result, unit: 'tokens/s', processorMs: meter.perRequest() };
+    return { ...result, unit: 'tokens/s', cpuMsPerRequest: meter.perRequest() };
   },
 };

@@ -1,4 +1,7 @@
-/** Seeds Sync users with an assigned storage node, and creates their BrowserID assertions. */
+/**
+ * Seeds Sync users with an assigned storage node for the token server benchmarks, and creates their BrowserID
+ * assertions.
+ */
 
 import { generateKeyPairSync } from 'node:crypto';
 import { createServer } from 'node:http';
@@ -42,7 +45,7 @@ export function fillUsers(options: {
 
 interface Issuer {
   readonly host: string;
-  /** The issuer's BrowserID support document. */
+  /** The issuer's BrowserID support document, which contains its public key. */
   readonly document: ReturnType<typeof supportDocument>;
   /** Creates `count` assertions, spread evenly across `users` users. */
   assertions(count: number, users: number): readonly string[];

@@ -1,4 +1,4 @@
-/** Backups of test cluster nodes. Directory copies stand in for EBS snapshots. */
+/** Backs up and restores nodes of the local Cassandra test cluster. Directory copies simulate EBS snapshots. */
 
 import { randomUUID } from 'node:crypto';
 import { cp } from 'node:fs/promises';
@@ -10,9 +10,10 @@ import type { TestClusterDescription } from './plan.ts';
 /** Timestamps are preserved, because Cassandra checks file times against its compaction log. */
 const COPY_OPTIONS = { recursive: true, preserveTimestamps: true };
 
-/** The node must be paused during the copy. */
+/** Copies a node's data directory. The caller must pause the node during the copy. */
 export async function takeBackup(volume: VolumeConfig, { backupsFolder }: TestClusterDescription): Promise<void> {
-  // On AWS, the node's sidecar process does this every minute.
+  // Record on the volume when the node was last a cluster member. On AWS, the node's sidecar process updates this
+  // timestamp every minute.
   await markSeen(volume.RING_NODE_DATA_FOLDER, Date.now());
   await cp(volume.RING_NODE_DATA_FOLDER, join(backupsFolder, volume.RING_NODE_NAME, String(Date.now())), COPY_OPTIONS);
 }

@@ -1,4 +1,7 @@
-/** Configures test cluster nodes with the production renderer, using a small sizing that starts quickly. */
+/**
+ * Writes the configuration of a node in the local Cassandra test cluster. It uses the production code, with small
+ * memory settings so that nodes start quickly.
+ */
 
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -26,7 +29,7 @@ export interface ConfigureOptions {
   readonly jarsFolder: string;
 }
 
-/** Returns the node's volume settings, as `cassandra-node` has them on AWS. */
+/** Returns the volume settings that the `cassandra-node` program would receive on AWS. */
 export function volumeOf(
   { name, dataCentre, rack }: TestNode,
   { description, folder }: Pick<ConfigureOptions, 'description' | 'folder'>,
@@ -67,7 +70,8 @@ export async function configureNode(
       management: Number(new URL(node.managementUrl).port),
       jmx: JMX_PORT,
     },
-    // On AWS only the local host uses this port. Tests connect from outside the node's network namespace.
+    // On AWS, the management port accepts only local connections. Tests must reach it from outside the node's network
+    // namespace.
     managementAddress: '0.0.0.0',
     tokens: { given: [initialToken(everyRegion(description), name)] },
     sizing: SMALL_SIZING,

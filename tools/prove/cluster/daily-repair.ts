@@ -1,4 +1,7 @@
-/** Runs a node's daily Paxos repair now, using the production scheduler with a fast-forwarded clock. */
+/**
+ * Triggers the daily Paxos repair on a Cassandra test node, by running the production scheduler with a fast-forwarded
+ * clock.
+ */
 
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -28,6 +31,7 @@ export async function runDailyPaxosRepair({ name, address, managementUrl: url }:
   });
   const deadline = Date.now() + REPAIR_TIMEOUT_MS;
   try {
+    // The scheduler writes the `decisions` record when the Paxos repair has finished.
     while ((await readRecords(dataFolder))?.decisions === undefined) {
       if (Date.now() > deadline)
         throw new Error(`${name} did not finish its Paxos repair within ${REPAIR_TIMEOUT_MS} ms`);

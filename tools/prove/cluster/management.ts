@@ -1,4 +1,4 @@
-/** Inspects and controls test cluster nodes over JMX, as `nodetool` does. */
+/** Inspects and controls nodes of the local Cassandra test cluster over JMX, as `nodetool` does. */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import * as z from 'zod';
@@ -17,7 +17,9 @@ const STORAGE_PROXY = 'org.apache.cassandra.db:type=StorageProxy';
 const HINTS_SERVICE = 'org.apache.cassandra.hints:type=HintsService';
 /** Long enough for a compaction, snapshot or decommission on a loaded host. */
 const TIMEOUT_MS = 300_000;
-/** Short, so that a paused node does not delay polling the others. */
+/**
+ * The timeout for reading a node's state. It is short, so that a paused node does not delay polling the other nodes.
+ */
 const STATE_TIMEOUT_MS = 2000;
 const FAILURE_DETECTION_TIMEOUT_MS = 180_000;
 const POLL_MS = 250;
@@ -91,7 +93,7 @@ export async function enableHints(node: TestNode): Promise<void> {
   await callJmx(node, [jmxWrite(STORAGE_PROXY, 'HintedHandoffEnabled', true)]);
 }
 
-/** Sets a node's hint window, in ms. Writes for a peer that has been down longer are only counted. */
+/** Sets a node's hint window, in ms. The node stores no more hints for a peer that has been down for longer. */
 export async function setHintWindow(node: TestNode, ms: number): Promise<void> {
   await callJmx(node, [jmxWrite(STORAGE_PROXY, 'MaxHintWindow', ms)]);
 }
@@ -155,8 +157,8 @@ export async function accountsOn(node: TestNode, emails: readonly string[]): Pro
 }
 
 /**
- * Configures Cassandra's auto repair, which is initially off in a test cluster. @param every for example `60s`;
- * undefined disables it.
+ * Configures Cassandra's auto repair, which is initially off in a test cluster.
+ * @param every the minimum time between repairs, such as `60s`. Undefined disables auto repair.
  */
 export async function scheduleRepairs(node: TestNode, every: string | undefined): Promise<void> {
   const call = (operation: string, value: unknown) =>

@@ -1,6 +1,6 @@
 /**
- * The test cluster's network: one namespace per node, and a hub namespace that routes between them and can partition
- * regions.
+ * The network of the local Cassandra test cluster. Each node has a Linux network namespace, and a hub namespace routes
+ * between the nodes and can partition regions. A slot is the cluster's index on this host.
  */
 
 import { execFileSync } from 'node:child_process';
@@ -31,8 +31,8 @@ function nameOf(slot: number, part: string): string {
 }
 
 /**
- * Creates a slot's network, which must not exist yet. The caller's namespace gets routes to every node that partitions
- * do not affect.
+ * Creates a slot's network, which must not exist yet. The calling process can reach every node, even during a
+ * partition.
  */
 export function makeNetwork(slot: number, regions: readonly TestRegion[]): ClusterNetwork {
   const hub = nameOf(slot, 'hub');

@@ -1,4 +1,4 @@
-/** Simulates a nightly AWS Backup run on a test cluster. */
+/** Simulates a nightly AWS Backup run on the local Cassandra test cluster. */
 
 import { ringFileTarget } from '../../../cli/cassandra/cluster/ring-file.ts';
 import { backupSets } from '../../../cli/cassandra/ring/restore/backup-sets.ts';
@@ -9,10 +9,10 @@ import type { TestCluster } from './test-cluster.ts';
  * @param between runs after the first node's backup.
  * @returns the backup name for `picl-idp ring restore`.
  */
-export async function backUp(ring: TestCluster, between?: () => Promise<unknown>): Promise<string> {
-  for (const [index, node] of ring.nodes.entries()) {
-    await ring.backup(node);
+export async function backUp(cluster: TestCluster, between?: () => Promise<unknown>): Promise<string> {
+  for (const [index, node] of cluster.nodes.entries()) {
+    await cluster.backup(node);
     if (index === 0) await between?.();
   }
-  return backupSets(await ringFileTarget(ring.file, { contact: undefined }).readBackups()).at(-1)?.name ?? '';
+  return backupSets(await ringFileTarget(cluster.file, { contact: undefined }).readBackups()).at(-1)?.name ?? '';
 }

@@ -26,12 +26,9 @@ export interface NodeStatus {
 
 /** Each method waits for completion, except `start`, which resolves once the process is spawned. */
 export interface NodeProcesses {
-  /**
-   * Configures and starts the node, unless it is running. As on AWS, a node without data does not start until it is
-   * admitted.
-   */
+  /** Configures and starts the node, unless it is running. As on AWS, a node without data starts only after `admit`. */
   start(node: TestNode): Promise<void>;
-  /** Admits and starts a node without data, as `cassandra-node admit` does. */
+  /** Allows a node without data to join the cluster and starts it, as `cassandra-node admit` does. */
   admit(node: TestNode, mode: JoinMode | undefined): Promise<Admission>;
   /** Reloads a running node's secret and certificates, as SSM State Manager does on AWS. */
   correct(node: TestNode): Promise<void>;
@@ -87,10 +84,10 @@ export function createNodeProcesses({ network, runFolder, ...configuration }: No
   const volumeFor = (node: TestNode) => volumeOf(node, { ...configuration, folder: folderOf(node) });
   /** Records that the node has joined. On AWS, the node's sidecar process does this. */
   const recordJoin = async (node: TestNode) => {
-    const stillWorthIt = () => {
+    const throwIfAborted = () => {
       if (!running.has(node.name)) throw new Error(`${node.name} exited`);
     };
-    await waitUntilServing(node, { msMax: JOIN_TIMEOUT_MS, stillWorthIt });
+    await waitUntilServing(node, { timeoutMs: JOIN_TIMEOUT_MS, throwIfAborted });
     await markJoined(volumeFor(node).RING_NODE_DATA_FOLDER);
   };
   const start = async (node: TestNode) => {
@@ -98,6 +95,7 @@ export function createNodeProcesses({ network, runFolder, ...configuration }: No
     const folder = folderOf(node);
     await mkdir(folder, { recursive: true });
     const argumentsFile = await configureNode(node, { ...configuration, folder }).catch((error: unknown) => {
+      // An empty or restored node stays stopped until it is admitted.
       if (error instanceof StartRefused && ['NO_ROWS', 'RESTORED'].includes(error.code)) return undefined;
       throw error;
     });

@@ -1,9 +1,12 @@
-/** The topology of a test cluster: its regions, nodes, addresses and tokens. */
+/**
+ * The topology of the local Cassandra test cluster: its regions, nodes, IP addresses and tokens. Two serving regions
+ * hold all data. An optional third region, the witness, holds only the claims (globally unique rows).
+ */
 
 import { CQL_PORT, HEALTH_PORT, MANAGEMENT_PORT, STORAGE_PORT } from '../../../lib/ports.ts';
 
 export interface TestNode {
-  /** As in an environment: ring-1, ring-2 and so on. */
+  /** The node's name, as on AWS: ring-1, ring-2 and so on. */
   readonly name: string;
   readonly dataCentre: string;
   readonly rack: string;
@@ -18,11 +21,11 @@ export interface TestNode {
 
 export interface TestRegion {
   readonly name: string;
-  /** A witness has claims only. */
+  /** The data that the region replicates. */
   readonly holds: 'everything' | 'claims';
   readonly replicationFactor: number;
   readonly nodes: readonly TestNode[];
-  /** The journal location of a serving region. */
+  /** Where a serving region logs the account changes that a restore must not undo. */
   readonly journal?: string;
 }
 
@@ -53,6 +56,7 @@ export const ACCOUNTS_HOST = 'accounts.example:9000';
 
 /** Maximum concurrent clusters per host. */
 export const SLOTS_MAX = 20;
+/** The number of /24 networks reserved for each cluster. */
 const SLOT_WIDTH = 10;
 
 type RegionSpec = Pick<TestRegion, 'name' | 'holds'> & { readonly zones: readonly string[] };
@@ -74,21 +78,26 @@ export function planRegions(
   nodesPerRegion: number,
 ): Pick<TestClusterDescription, 'regions' | 'witness' | 'spares'> {
   const regions = SERVING.map((place, index) =>
-    planRegion(place, { network: slot * SLOT_WIDTH + index + 1, before: index * nodesPerRegion, nodesPerRegion }),
+    planRegion(place, {
+      network: slot * SLOT_WIDTH + index + 1,
+      precedingNodes: index * nodesPerRegion,
+      nodesPerRegion,
+    }),
   );
-  const before = SERVING.length * nodesPerRegion;
+  const precedingNodes = SERVING.length * nodesPerRegion;
   const network = slot * SLOT_WIDTH + SERVING.length + 1;
   const spares = (regions[0]?.nodes ?? []).map((mate, index) => {
     const address = mate.address.replace(/\d+$/, String(nodesPerRegion + index + 1));
     return {
       ...mate,
-      name: `ring-${before + index + 2}`,
+      // Spares are numbered after the serving nodes and the witness.
+      name: `ring-${precedingNodes + index + 2}`,
       address,
       managementUrl: managementUrlOf(address),
       seed: false,
     };
   });
-  return { regions, witness: planRegion(WITNESS, { network, before, nodesPerRegion: 1 }), spares };
+  return { regions, witness: planRegion(WITNESS, { network, precedingNodes, nodesPerRegion: 1 }), spares };
 }
 
 function managementUrlOf(address: string): string {
@@ -99,18 +108,18 @@ interface RegionNumbers {
   /** The third octet of the region's addresses. */
   readonly network: number;
   /** The number of nodes in earlier regions. */
-  readonly before: number;
+  readonly precedingNodes: number;
   readonly nodesPerRegion: number;
 }
 
 function planRegion(
   { name, holds, zones }: RegionSpec,
-  { network, before, nodesPerRegion }: RegionNumbers,
+  { network, precedingNodes, nodesPerRegion }: RegionNumbers,
 ): TestRegion {
   const nodes = zones.slice(0, nodesPerRegion).map((rack, index): TestNode => {
     const address = `198.18.${network}.${index + 1}`;
     return {
-      name: `ring-${before + index + 1}`,
+      name: `ring-${precedingNodes + index + 1}`,
       dataCentre: name,
       rack,
       address,
@@ -150,7 +159,7 @@ export function hubLinkAddresses(slot: number): { readonly hub: string; readonly
 
 const TOKEN_RANGE = 2n ** 64n;
 const LEAST_TOKEN = -(2n ** 63n);
-/** Two nodes must not have the same token. */
+/** The token offset between regions, because no two nodes may have the same token. */
 const REGION_TOKEN_OFFSET = 1000n;
 
 /** Returns the node's single token. Tokens are evenly spaced within a region, with a small offset per region. */

@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { totalmem } from 'node:os';
 import { missingForCassandra } from '../../../cli/cassandra/jars.ts';
 
-/** Six nodes, a witness, and the tests themselves. */
+/** The memory needed for seven Cassandra nodes and the tests themselves. */
 const MEMORY_BYTES_MIN = 7.5 * 2 ** 30;
 
 /** Lists the missing prerequisites, with installation hints. */

@@ -11,6 +11,7 @@ export interface ProcessIdentity {
   readonly startedAt: string;
 }
 
+/** The index of `starttime` in /proc/PID/stat, where the process state has index 0. */
 const START_TIME_FIELD = 19;
 
 /** @throws Error when there is no such process. */

@@ -1,4 +1,7 @@
-/** The files and HTTP responses through which tests communicate with a cluster's supervisor. */
+/**
+ * The files and HTTP responses through which tests communicate with the supervisor, the process that runs a local
+ * Cassandra test cluster.
+ */
 
 import { join } from 'node:path';
 import type { NodeStatus } from './node-processes.ts';
@@ -10,7 +13,7 @@ export interface SupervisorRequest {
   readonly owner: ProcessIdentity;
   /** Nodes per serving region. */
   readonly nodesPerRegion: number;
-  /** With `bare`, the caller starts the nodes. */
+  /** The initial state. With `ready`, the supervisor starts and initializes the nodes. With `bare`, the caller does. */
   readonly begins: 'ready' | 'bare';
 }
 

@@ -9,8 +9,8 @@ import { systemClock } from '../../../cli/this-process.ts';
 import type { TestClusterDescription } from './plan.ts';
 
 /**
- * Runs DDL statements, waiting for schema agreement after each. @param regions the regions that must agree; by default
- * the serving ones.
+ * Runs DDL statements, and waits for schema agreement after each.
+ * @param regions the regions whose nodes must agree. Defaults to the cluster's initial regions.
  */
 export async function changeSchema(
   description: TestClusterDescription,

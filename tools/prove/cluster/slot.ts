@@ -28,6 +28,7 @@ export function takeSlot(runFolder: string): Slot {
   let taken: Slot | undefined;
   let lockError: unknown;
   for (let number = 0; number < SLOTS_MAX; number += 1) {
+    // After acquiring a slot, the loop continues only to clean up abandoned slots.
     if (taken !== undefined && !existsSync(slotFile(number))) continue;
     const unlock = lockOf(number);
     if (unlock instanceof Error) {
@@ -54,7 +55,10 @@ function slotFile(number: number): string {
   return join(FOLDER, String(number));
 }
 
-/** The OS releases the lock when the process exits, even on a crash. */
+/**
+ * Returns the unlock function, or an error if the slot cannot be locked. The OS releases the lock when the process
+ * exits, even on a crash.
+ */
 function lockOf(number: number): (() => void) | Error {
   try {
     return lockForWriting(slotFile(number));

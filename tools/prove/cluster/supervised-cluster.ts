@@ -1,4 +1,7 @@
-/** The supervisor's side of a test cluster: startup, fault injection and recovery. */
+/**
+ * Starts the local Cassandra test cluster, injects faults and undoes them. This code runs in the supervisor, the
+ * process that owns the cluster's nodes and network.
+ */
 
 import { join } from 'node:path';
 import { openCqlSession } from '../../../app/cassandra/admin/cql-session.ts';
@@ -30,22 +33,29 @@ export interface SupervisedCluster {
   readonly description: TestClusterDescription;
   /** Starts the serving nodes, and creates the roles and keyspaces. */
   bringUp(): Promise<void>;
-  /** @throws RangeError when there is no such node or action. */
+  /**
+   * Runs one of `NODE_ACTIONS` on a node.
+   * @throws RangeError for an unknown node or action.
+   */
   act(nodeName: string, action: string): Promise<void>;
   /**
-   * Admits an empty node. With an empty mode, only reports whether the node is waiting. @throws RangeError for an
-   * unknown node or mode.
+   * Allows a node without data to join the cluster. If `mode` is the empty string, only reports whether the node is
+   * waiting to join.
+   * @throws RangeError for an unknown node or mode.
    */
   admit(nodeName: string, mode: string): Promise<Admission>;
   /** Kills a node and restores its files from a backup. */
   restore(nodeName: string, backup: string): Promise<void>;
-  /** @throws RangeError if a region is unknown, or the two are already partitioned. */
+  /**
+   * Partitions two regions from each other.
+   * @throws RangeError if a region is unknown, or the two are already partitioned.
+   */
   cut(one: string, other: string): void;
   heal(one: string, other: string): void;
-  /** Starts the witness and adds its replicas. Idempotent. */
+  /** Starts the witness (a tie-breaking node in a third region) and adds its replicas. Idempotent. */
   addWitness(): Promise<void>;
   /** Resets the cluster: heals partitions, restarts stopped nodes, replaces erased ones, and removes the witness. */
-  mend(): Promise<void>;
+  recover(): Promise<void>;
   nodes(): readonly NodeStatus[];
   cuts(): readonly (readonly [string, string])[];
 }
@@ -54,7 +64,7 @@ interface SupervisedClusterOptions {
   readonly slot: number;
   readonly runFolder: string;
   readonly nodesPerRegion: number;
-  readonly tell: (line: string) => void;
+  readonly reportProgress: (line: string) => void;
 }
 
 /** Creates the network and secrets, without starting any node. */
@@ -62,7 +72,7 @@ export async function superviseCluster({
   slot,
   runFolder,
   nodesPerRegion,
-  tell,
+  reportProgress,
 }: SupervisedClusterOptions): Promise<SupervisedCluster> {
   const files = runFiles(runFolder);
   const description = planCluster({ slot, runFolder, nodesPerRegion });
@@ -73,7 +83,7 @@ export async function superviseCluster({
   const all = everyRegion(description).flatMap(({ nodes }) => nodes);
   const serving = description.regions.flatMap(({ nodes }) => nodes);
   const links = createLinks(description, network);
-  const witness = createWitness(description, { processes, tell });
+  const witness = createWitness(description, { processes, reportProgress });
   const seconds = stopwatch();
   const nodeOf = (wanted: string) => {
     const node = all.find(({ name }) => name === wanted);
@@ -84,9 +94,9 @@ export async function superviseCluster({
     description,
     bringUp: async () => {
       for (const node of serving) await processes.admit(node, 'new');
-      await startAndWait(serving, { processes, tell });
+      await startAndWait(serving, { processes, reportProgress });
       const onProgress = ({ step, state }: StepProgress) => {
-        if (state === 'done') tell(`${step}: after ${seconds()}`);
+        if (state === 'done') reportProgress(`${step}: after ${seconds()}`);
       };
       await bringUp(files.ring, onProgress);
     },
@@ -105,14 +115,14 @@ export async function superviseCluster({
     restore: (nodeName, backup) => processes.restore(nodeOf(nodeName), backup),
     ...links,
     addWitness: witness.add,
-    mend: async () => {
+    recover: async () => {
       const have = await Promise.all(serving.map(processes.hasRows));
-      // The cluster was never started.
+      // If no node has data, the cluster was never started and needs no reset.
       if (!have.includes(true)) return;
       for (const [one, other] of links.cuts()) links.heal(one, other);
       for (const node of all) if (processes.status(node).state === 'frozen') processes.thaw(node);
-      await replaceErased(serving, { processes, tell });
-      await startAndWait(serving, { processes, tell });
+      await replaceErased(serving, { processes, reportProgress });
+      await startAndWait(serving, { processes, reportProgress });
       await witness.remove();
     },
     nodes: () => all.map(processes.status),
@@ -123,7 +133,7 @@ function planCluster({
   slot,
   runFolder,
   nodesPerRegion,
-}: Omit<SupervisedClusterOptions, 'tell'>): TestClusterDescription {
+}: Omit<SupervisedClusterOptions, 'reportProgress'>): TestClusterDescription {
   const files = runFiles(runFolder);
   const { regions, ...others } = planRegions(slot, nodesPerRegion);
   return {
@@ -162,7 +172,7 @@ function createWitness(description: TestClusterDescription, deps: StartOptions) 
 
 interface StartOptions {
   readonly processes: NodeProcesses;
-  readonly tell: (line: string) => void;
+  readonly reportProgress: (line: string) => void;
 }
 
 /** Replaces the nodes that a test left erased, streaming their data from the other nodes. */
@@ -179,11 +189,11 @@ async function replaceErased(nodes: readonly TestNode[], deps: StartOptions): Pr
 }
 
 /** Starts the stopped nodes and waits until all see each other. Fails if a node exits during startup. */
-async function startAndWait(nodes: readonly TestNode[], { processes, tell }: StartOptions): Promise<void> {
+async function startAndWait(nodes: readonly TestNode[], { processes, reportProgress }: StartOptions): Promise<void> {
   const seconds = stopwatch();
   const limits = (node: TestNode) => ({
-    msMax: START_TIMEOUT_MS,
-    stillWorthIt: () => {
+    timeoutMs: START_TIMEOUT_MS,
+    throwIfAborted: () => {
       if (processes.status(node).state === 'stopped') throw new Error(`${node.name} exited`);
     },
   });
@@ -192,11 +202,11 @@ async function startAndWait(nodes: readonly TestNode[], { processes, tell }: Sta
       const wasStopped = processes.status(node).state === 'stopped';
       await processes.start(node);
       await waitUntilServing(node, limits(node));
-      if (wasStopped) tell(`${node.name} in ${node.dataCentre} is serving after ${seconds()}`);
+      if (wasStopped) reportProgress(`${node.name} in ${node.dataCentre} is serving after ${seconds()}`);
     }),
   );
-  await waitForGossip(nodes, { msMax: START_TIMEOUT_MS });
-  tell(`all ${nodes.length} nodes see each other after ${seconds()}`);
+  await waitForGossip(nodes, { timeoutMs: START_TIMEOUT_MS });
+  reportProgress(`all ${nodes.length} nodes see each other after ${seconds()}`);
 }
 
 function createLinks(

@@ -1,4 +1,4 @@
-/** The HTTP client for a test cluster's supervisor. */
+/** The HTTP client for the supervisor, the process that runs a local Cassandra test cluster. */
 
 import { once } from 'node:events';
 import { type ClientRequest, type IncomingMessage, request } from 'node:http';
@@ -41,6 +41,7 @@ export function supervisorClient(socket: string): SupervisorClient {
       await send('POST', path);
     },
     lock: async () => {
+      // The supervisor responds when it grants the lock, and releases the lock when this connection closes.
       const outgoing = request({ socketPath: socket, path: '/turn', agent: false });
       const response = await responseOf(outgoing);
       // The connection that holds the lock must not keep the process alive.

@@ -1,4 +1,6 @@
-/** The HTTP API of a test cluster's supervisor, served on a Unix socket. */
+/**
+ * The HTTP API of the supervisor, the process that runs a local Cassandra test cluster. It is served on a Unix socket.
+ */
 
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -7,9 +9,9 @@ import type { SupervisorStatus } from './run-files.ts';
 import type { SupervisedCluster } from './supervised-cluster.ts';
 
 interface SupervisorDeps {
-  readonly ring: SupervisedCluster;
+  readonly cluster: SupervisedCluster;
   /** Waits for the cluster lock. @returns a function that releases it. */
-  readonly takeTurn: () => Promise<() => void>;
+  readonly acquireLock: () => Promise<() => void>;
   readonly status: () => SupervisorStatus;
 }
 
@@ -35,37 +37,37 @@ export async function serveSupervisor(socket: string, deps: SupervisorDeps): Pro
 }
 
 async function handle(request: IncomingMessage, response: ServerResponse, deps: SupervisorDeps): Promise<void> {
-  const { ring, takeTurn, status } = deps;
+  const { cluster, acquireLock, status } = deps;
   const { pathname } = new URL(request.url ?? '/', 'http://supervisor');
   const [kind = '', one = '', other = '', action = ''] = pathname.split('/').slice(1);
   switch (`${request.method} ${kind}`) {
     case 'GET status':
       return send(response, 200, status());
     case 'GET turn':
-      return holdLock(response, takeTurn);
+      return holdLock(response, acquireLock);
     case 'POST nodes':
-      if (other === 'admit') return send(response, 200, { state: await ring.admit(one, action) });
-      await (other === 'restore' ? ring.restore(one, action) : ring.act(one, other));
+      if (other === 'admit') return send(response, 200, { state: await cluster.admit(one, action) });
+      await (other === 'restore' ? cluster.restore(one, action) : cluster.act(one, other));
       return send(
         response,
         200,
-        ring.nodes().find(({ name }) => name === one),
+        cluster.nodes().find(({ name }) => name === one),
       );
     case 'POST links':
-      if (action === 'cut') ring.cut(one, other);
-      else if (action === 'heal') ring.heal(one, other);
+      if (action === 'cut') cluster.cut(one, other);
+      else if (action === 'heal') cluster.heal(one, other);
       else throw new RangeError(`action must be cut or heal, got ${action}`);
-      return send(response, 200, { cuts: ring.cuts() });
+      return send(response, 200, { cuts: cluster.cuts() });
     case 'POST witness':
-      await ring.addWitness();
+      await cluster.addWitness();
       return send(response, 200, status());
     default:
       return send(response, 404, { message: `no ${request.method} ${pathname}` });
   }
 }
 
-async function holdLock(response: ServerResponse, takeTurn: SupervisorDeps['takeTurn']): Promise<void> {
-  const release = await takeTurn();
+async function holdLock(response: ServerResponse, acquireLock: SupervisorDeps['acquireLock']): Promise<void> {
+  const release = await acquireLock();
   if (response.closed) return release();
   response.once('close', release);
   response.writeHead(200, { 'content-type': 'application/json' });

@@ -1,6 +1,6 @@
 /**
- * The process that manages a test cluster's network, nodes and files. It removes them all on SIGTERM, or when its owner
- * exits.
+ * The supervisor process, which manages the network, nodes and files of a local Cassandra test cluster. It removes them
+ * all on SIGTERM, or when the process that requested the cluster exits.
  */
 
 import { readFileSync, renameSync, writeFileSync } from 'node:fs';
@@ -21,6 +21,7 @@ const files = runFiles(runFolder);
 const { owner, nodesPerRegion, begins }: SupervisorRequest = JSON.parse(readFileSync(files.request, 'utf8'));
 writeFileSync(`${files.pid}.new`, String(process.pid));
 renameSync(`${files.pid}.new`, files.pid);
+/** The slot reserves an IP address range and network namespaces on this host. */
 const slot = takeSlot(runFolder);
 
 function exit(code: number): never {
@@ -38,26 +39,26 @@ setInterval(() => {
 }, OWNER_POLL_MS);
 
 const progress: string[] = [];
-const tell = (line: string) => progress.push(line);
+const reportProgress = (line: string) => progress.push(line);
 let phase: SupervisorStatus['phase'] = 'starting';
 const fail = (error: unknown) => {
   phase = 'failed';
   console.error(error);
-  tell(explain(error));
+  reportProgress(explain(error));
 };
 
-const ring = await superviseCluster({ slot: slot.number, runFolder, nodesPerRegion, tell });
-await writeFile(files.ring, JSON.stringify(ring.description, null, 2));
-const takeTurn = createFifoLock(() => ring.mend().catch(fail));
+const cluster = await superviseCluster({ slot: slot.number, runFolder, nodesPerRegion, reportProgress });
+await writeFile(files.ring, JSON.stringify(cluster.description, null, 2));
+const acquireLock = createFifoLock(() => cluster.recover().catch(fail));
 const status = (): SupervisorStatus => ({
   phase,
   progress,
-  nodes: ring.nodes(),
-  cuts: ring.cuts(),
+  nodes: cluster.nodes(),
+  cuts: cluster.cuts(),
 });
-await serveSupervisor(files.socket, { ring, takeTurn, status });
+await serveSupervisor(files.socket, { cluster, acquireLock, status });
 try {
-  if (begins === 'ready') await ring.bringUp();
+  if (begins === 'ready') await cluster.bringUp();
   phase = 'ready';
 } catch (error) {
   fail(error);

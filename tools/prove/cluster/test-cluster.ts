@@ -15,15 +15,16 @@ import { supervisorClient } from './supervisor-client.ts';
 import { waitForGossip, waitUntilServing } from './wait-for-nodes.ts';
 
 export interface TestCluster {
-  /** For `picl-idp cluster init --ring`. */
+  /** The path of the cluster description, which `picl-idp` commands take as `--ring`. */
   readonly file: string;
   readonly description: TestClusterDescription;
   /** The nodes of the serving regions, in region order. */
   readonly nodes: readonly TestNode[];
+  /** The tie-breaking node in a third region. It runs only after `addWitness`. */
   readonly witness: TestNode;
   /** Returns the store settings for a role in a region. */
   settings(region: string, role: RingRole): Extract<StoreSettings, { STORE: 'cassandra' }>;
-  /** Returns the same settings as options for a box. */
+  /** Returns a region's connection settings in the form that the single-host deployment takes. */
   access(region: string): CassandraConnection;
   status(): Promise<SupervisorStatus>;
   /** Partitions two regions from each other. Both still reach the third, and this process reaches all nodes. */
@@ -50,7 +51,7 @@ export interface TestCluster {
   start(node: TestNode): Promise<void>;
   /** Waits until the nodes all see each other as up. @param nodes defaults to the nodes of the serving regions. */
   waitUntilAllUp(nodes?: readonly TestNode[]): Promise<void>;
-  /** Adds a single-node third region that replicates claims and roles, until the cluster is released. */
+  /** Starts the witness, which replicates the globally unique rows and the roles until the cluster is released. */
   addWitness(): Promise<void>;
   /** Returns the directory with a node's data, configuration and log. */
   folderOf(node: TestNode): string;
@@ -62,7 +63,10 @@ export interface TestCluster {
 
 const POLL_MS = 50;
 const GOSSIP_TIMEOUT_MS = 180_000;
-/** After an hour of load, a starting node has much to replay, and competes with the continuing load. */
+/**
+ * The time allowed for a node to start. After an hour of load, it must replay a long commit log while the load
+ * continues.
+ */
 const START_TIMEOUT_MS = 600_000;
 
 /** Waits for exclusive use of a running cluster. */
@@ -117,9 +121,9 @@ export async function acquireTestCluster(runFolder: string): Promise<TestCluster
       await act(node, 'start');
       const { state } = (await supervisor.status())?.nodes.find(({ name }) => name === node.name) ?? {};
       if (state === 'stopped') throw new Error(`${node.name} did not start: it has no data and must be admitted first`);
-      await waitUntilServing(node, { msMax: START_TIMEOUT_MS });
+      await waitUntilServing(node, { timeoutMs: START_TIMEOUT_MS });
     },
-    waitUntilAllUp: (those = nodes) => waitForGossip(those, { msMax: GOSSIP_TIMEOUT_MS }),
+    waitUntilAllUp: (those = nodes) => waitForGossip(those, { timeoutMs: GOSSIP_TIMEOUT_MS }),
     addWitness: () => supervisor.post('/witness'),
     folderOf: ({ name }) => join(dirname(files.ring), name),
     close: async () => release(),

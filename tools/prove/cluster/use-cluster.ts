@@ -1,4 +1,7 @@
-/** Starts a test cluster, either shared by all test files of a run or private to the caller. */
+/**
+ * Starts a local Cassandra test cluster, either shared by all test files of a run or private to the caller. A detached
+ * supervisor process runs the nodes.
+ */
 
 import { spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync } from 'node:fs';
@@ -26,14 +29,14 @@ const POLL_MS = 200;
 export async function useTestCluster(): Promise<TestCluster> {
   const given = process.env['PICL_IDP_RING'] || undefined;
   const { runFolder, isNew } = given === undefined ? await ensureSharedCluster() : { runFolder: given, isNew: false };
-  await waitUntilReady(runFolder, { tells: isNew });
+  await waitUntilReady(runFolder, { printProgress: isNew });
   return acquireTestCluster(runFolder);
 }
 
 interface StartClusterOptions {
   /** 1 to 3 nodes in each of the two serving regions. @default 3 */
   readonly nodesPerRegion?: number;
-  /** `bare` creates the network and secrets but starts no node. @default 'ready' */
+  /** The initial state. `bare` creates the network and secrets but starts no node. @default 'ready' */
   readonly begins?: SupervisorRequest['begins'];
 }
 
@@ -45,7 +48,7 @@ export async function startTestCluster({
   checkPrerequisites();
   const runFolder = await mkdtemp(join(tmpdir(), RUN_FOLDER_PREFIX));
   await startSupervisor(runFolder, { owner: identityOf(process.pid), nodesPerRegion, begins });
-  await waitUntilReady(runFolder, { tells: begins === 'ready' });
+  await waitUntilReady(runFolder, { printProgress: begins === 'ready' });
   return acquireTestCluster(runFolder);
 }
 
@@ -99,15 +102,19 @@ async function startSupervisor(runFolder: string, request: SupervisorRequest): P
   supervisor.unref();
 }
 
-/** @param options.tells whether to print progress. @throws Error with the reason if the cluster fails to start. */
-async function waitUntilReady(runFolder: string, { tells }: { readonly tells: boolean }): Promise<void> {
+/** @throws Error with the reason if the cluster fails to start. */
+async function waitUntilReady(
+  runFolder: string,
+  { printProgress }: { readonly printProgress: boolean },
+): Promise<void> {
   const files = runFiles(runFolder);
   const supervisor = supervisorClient(files.socket);
   const deadline = Date.now() + START_TIMEOUT_MS;
   let printed = 0;
   for (;;) {
     const status = await supervisor.status();
-    for (const line of (tells && status?.progress.slice(printed)) || []) process.stderr.write(`cluster: ${line}\n`);
+    for (const line of (printProgress && status?.progress.slice(printed)) || [])
+      process.stderr.write(`cluster: ${line}\n`);
     printed = status?.progress.length ?? printed;
     if (status?.phase === 'ready') return;
     if (status?.phase === 'failed' || Date.now() > deadline) {

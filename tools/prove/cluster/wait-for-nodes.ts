@@ -18,20 +18,20 @@ async function tryReadState(node: TestNode) {
 }
 
 interface WaitOptions {
-  readonly msMax: number;
+  readonly timeoutMs: number;
   /** Called between polls. Throw from it to abort the wait. */
-  readonly stillWorthIt?: () => void;
+  readonly throwIfAborted?: () => void;
 }
 
 /** Waits until a node serves clients. @throws Error with the node's mode on timeout. */
-export async function waitUntilServing(node: TestNode, { msMax, stillWorthIt }: WaitOptions): Promise<void> {
-  const deadline = Date.now() + msMax;
+export async function waitUntilServing(node: TestNode, { timeoutMs, throwIfAborted }: WaitOptions): Promise<void> {
+  const deadline = Date.now() + timeoutMs;
   for (;;) {
     const state = await tryReadState(node);
     if (state?.OperationMode === 'NORMAL' && state.NativeTransportRunning) return;
-    stillWorthIt?.();
+    throwIfAborted?.();
     if (Date.now() > deadline) {
-      throw new Error(`${node.name} must serve within ${msMax} ms, got ${state?.OperationMode ?? 'no response'}`);
+      throw new Error(`${node.name} must serve within ${timeoutMs} ms, got ${state?.OperationMode ?? 'no response'}`);
     }
     await sleep(POLL_MS);
   }
@@ -42,14 +42,17 @@ export async function waitUntilServing(node: TestNode, { msMax, stillWorthIt }: 
  * names a data center in which it knows no member.
  * @throws Error that lists the missing peers of each node.
  */
-export async function waitForGossip(nodes: readonly TestNode[], { msMax, stillWorthIt }: WaitOptions): Promise<void> {
-  const deadline = Date.now() + msMax;
+export async function waitForGossip(
+  nodes: readonly TestNode[],
+  { timeoutMs, throwIfAborted }: WaitOptions,
+): Promise<void> {
+  const deadline = Date.now() + timeoutMs;
   for (;;) {
     const problems = await Promise.all(nodes.map((node) => unseenBy(node, nodes)));
     const found = problems.filter((problem) => problem !== undefined);
     if (found.length === 0) return;
-    stillWorthIt?.();
-    if (Date.now() > deadline) throw new Error(`not all nodes are up after ${msMax} ms: ${found.join('; ')}`);
+    throwIfAborted?.();
+    if (Date.now() > deadline) throw new Error(`not all nodes are up after ${timeoutMs} ms: ${found.join('; ')}`);
     await sleep(POLL_MS);
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Adds and removes the replicas of a test cluster's witness, which keeps a quorum for claims when a serving region is
- * lost.
+ * Adds and removes the replicas on a test cluster's witness. The witness is a Cassandra node in a third region. It
+ * preserves a quorum for the globally unique rows (`picl_claims`) when one of the two main regions is lost.
  */
 
 import { type Replication, replicationOf, systemReplication } from '../../../app/cassandra/admin/cluster-plan.ts';
@@ -19,8 +19,8 @@ export function addReplicas(description: TestClusterDescription): Promise<void> 
 }
 
 /**
- * Decommissions the witness and then removes its replicas, because Cassandra requires `system_auth` in every data
- * center that has a node. The process keeps running.
+ * Decommissions the witness and then removes its replicas. The order matters, because Cassandra requires `system_auth`
+ * replicas in every data center that has a node. The witness's process keeps running.
  */
 export async function removeReplicas(description: TestClusterDescription): Promise<void> {
   for (const node of description.witness.nodes) await decommission(node);

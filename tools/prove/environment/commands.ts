@@ -13,9 +13,9 @@ export const COMMAND_MARK = '> ';
 
 interface CommandOptions {
   /** Extra nodes to include in the cluster plan. @default - none */
-  readonly beside?: readonly TestNode[];
+  readonly extraNodes?: readonly TestNode[];
   /** Sends SIGINT when an output line contains this text. @default - the command runs to completion */
-  readonly stopAt?: string;
+  readonly interruptAt?: string;
 }
 
 /**
@@ -24,25 +24,25 @@ interface CommandOptions {
  * @throws Error with the command's stderr, unless it succeeds or is interrupted as requested.
  */
 export async function runOperatorCommand(
-  { environment: { ring }, progress }: Pick<ScenarioContext, 'environment' | 'progress'>,
+  { environment: { cluster }, progress }: Pick<ScenarioContext, 'environment' | 'progress'>,
   command: string,
-  { beside = [], stopAt }: CommandOptions = {},
+  { extraNodes = [], interruptAt }: CommandOptions = {},
 ): Promise<number> {
-  const planned = [...ring.nodes, ...beside].map(({ name }) => name);
-  const regions = everyRegion(ring.description)
+  const planned = [...cluster.nodes, ...extraNodes].map(({ name }) => name);
+  const regions = everyRegion(cluster.description)
     .map((region) => ({ ...region, nodes: region.nodes.filter(({ name }) => planned.includes(name)) }))
     .filter(({ nodes }) => nodes.length > 0);
-  const file = `${ring.file}.planned`;
-  await writeFile(file, JSON.stringify({ ...ring.description, regions }));
+  const file = `${cluster.file}.planned`;
+  await writeFile(file, JSON.stringify({ ...cluster.description, regions }));
   const begunAt = performance.now();
   const program = ['--disable-warning=ExperimentalWarning', 'cli/picl-idp.ts'];
   const child = spawn(process.execPath, [...program, ...command.split(' '), '--ring', file]);
   createInterface({ input: child.stdout }).on('line', (line) => {
     progress(`${COMMAND_MARK}${line}`);
-    if (stopAt !== undefined && line.includes(stopAt) && !child.killed) child.kill('SIGINT');
+    if (interruptAt !== undefined && line.includes(interruptAt) && !child.killed) child.kill('SIGINT');
   });
   const [stderr, [code]] = await Promise.all([text(child.stderr), once(child, 'close')]);
-  if (stopAt === undefined ? code !== 0 : !child.killed)
+  if (interruptAt === undefined ? code !== 0 : !child.killed)
     throw new Error(`picl-idp ${command} exited with ${code}: ${stderr}`);
   return Math.round((performance.now() - begunAt) / 1000);
 }

@@ -19,28 +19,38 @@ import { openWithShortTtls, type ShortTtlStore } from './short-ttls.ts';
 import { type Witness, witnessOf } from './witness.ts';
 
 export interface ScenarioEnvironment {
-  readonly ring: TestCluster;
-  /** The two serving regions. Scenarios that lose a region lose the second. */
+  readonly cluster: TestCluster;
+  /** The two regions that run services. Scenarios that simulate a region loss always take down the second region. */
   readonly regions: readonly [string, string];
+  /** Controls the tie-breaking Cassandra node in a third region. */
   readonly witness: Witness;
-  /** Returns a region's connected dbwriter store. @param options `aheadMs` sets its clock ahead. */
+  /**
+   * Returns a region's read-write store.
+   * @param options `aheadMs` sets the store's clock ahead.
+   */
   store(region: string, options?: { readonly aheadMs?: number }): Promise<Store>;
   /** Returns a region's store with TTLs of seconds instead of years. */
-  shortClocks(region: string): Promise<ShortTtlStore>;
+  shortTtlStore(region: string): Promise<ShortTtlStore>;
   /** The stores of both regions, for a workload. */
   testbed(random: Random): Promise<Testbed>;
-  /** Returns a region's operator session. It reads at LOCAL_QUORUM, ignores fences and makes no confirmation reads. */
-  operatorIn(region: string): Operator;
+  /**
+   * Returns a region's raw CQL session with the operator role. It reads at LOCAL_QUORUM and never consults the other
+   * region.
+   */
+  operatorSession(region: string): Operator;
   /** Opens a region's store again, as a starting service does, and queries it. */
   startStore(region: string): Promise<void>;
-  /** Fences or unfences the second region as `picl-idp region` does, and waits until services have seen the change. */
-  fence(verb: 'fence' | 'unfence'): Promise<void>;
+  /**
+   * Declares the second region lost (`fence`) or withdraws that declaration (`unfence`), as `picl-idp region` does.
+   * Waits until the services have seen the change.
+   */
+  runRegionCommand(verb: 'fence' | 'unfence'): Promise<void>;
   /** Starts killing nodes in both regions. */
   startKilling(random: Random): Killing;
   /** Returns the dbwriters and webheads of both regions, starting them on first use. */
   services(): Promise<Services>;
   /** Heals all partitions, starts all nodes, and waits until they see each other and all hints are delivered. */
-  mend(progress: (text: string) => void): Promise<void>;
+  recover(progress: (text: string) => void): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -53,17 +63,20 @@ const HINTS_TIMEOUT_MS = 180_000;
 const POLL_MS = 500;
 const PROBES_MAX = 3;
 
-type ScenarioEnvironmentOptions = Pick<KillingOptions, 'killsMax'> & { readonly ring: TestCluster };
+type ScenarioEnvironmentOptions = Pick<KillingOptions, 'killsMax'> & { readonly cluster: TestCluster };
 
-export async function openEnvironment({ ring, ...killing }: ScenarioEnvironmentOptions): Promise<ScenarioEnvironment> {
-  const [first, second] = new Set(ring.nodes.map(({ dataCentre }) => dataCentre));
+export async function openEnvironment({
+  cluster,
+  ...killing
+}: ScenarioEnvironmentOptions): Promise<ScenarioEnvironment> {
+  const [first, second] = new Set(cluster.nodes.map(({ dataCentre }) => dataCentre));
   if (first === undefined || second === undefined)
     throw new RangeError('fault-injection tests need a cluster with two regions');
   const operators = new Map([
-    [first, await openOperator(ring, first)],
-    [second, await openOperator(ring, second)],
+    [first, await openOperator(cluster, first)],
+    [second, await openOperator(cluster, second)],
   ]);
-  const operatorIn = (region: string): Operator => {
+  const operatorSession = (region: string): Operator => {
     const operator = operators.get(region);
     if (operator === undefined) throw new RangeError(`region must be ${first} or ${second}, got ${region}`);
     return operator;
@@ -74,8 +87,8 @@ export async function openEnvironment({ ring, ...killing }: ScenarioEnvironmentO
   const open = (region: string, { aheadMs = 0 } = {}): Store =>
     openStore({
       settings: {
-        ...ring.settings(region, 'dbwriter'),
-        // A workload needs more confirmations than a single client may cause.
+        ...cluster.settings(region, 'dbwriter'),
+        // A workload causes more cross-region confirmation reads than the default limits allow.
         CASSANDRA_CONFIRMATIONS_MAX: 1024,
         CASSANDRA_CONFIRMATIONS_PER_ADDRESS_MAX: 10_000,
       },
@@ -99,41 +112,48 @@ export async function openEnvironment({ ring, ...killing }: ScenarioEnvironmentO
   };
 
   const short = new Map<string, Promise<ShortTtlStore>>();
-  const shortClocks = (region: string): Promise<ShortTtlStore> => {
-    const opened = short.get(region) ?? openWithShortTtls(ring, { region, sessionIdleMs: SESSION_IDLE_MS });
+  const shortTtlStore = (region: string): Promise<ShortTtlStore> => {
+    const opened = short.get(region) ?? openWithShortTtls(cluster, { region, sessionIdleMs: SESSION_IDLE_MS });
     short.set(region, opened);
     return opened;
   };
 
-  const witness = witnessOf(ring, operatorIn(first));
+  const witness = witnessOf(cluster, operatorSession(first));
   return {
-    ring,
+    cluster,
     regions: [first, second],
-    operatorIn,
+    operatorSession,
     witness,
     store,
-    shortClocks,
+    shortTtlStore,
     testbed: async (random) => {
       const regions = await Promise.all([first, second].map(async (name) => ({ name, store: await store(name) })));
       return { regions, clock: realClock, random };
     },
     startStore: async (region) => {
       const opened = open(region);
-      // Retried, as health checks of a starting service are.
+      // Retry the ping, just as the health check of a starting service is retried.
       await withRetries(() => opened.ping(), { triesMax: PROBES_MAX }).finally(() => opened.close());
     },
-    fence: async (verb) => {
-      const options = { ring: ring.file, yes: true, dryRun: false, json: false, assembly: '', reason: 'npm run prove' };
+    runRegionCommand: async (verb) => {
+      const options = {
+        ring: cluster.file,
+        yes: true,
+        dryRun: false,
+        json: false,
+        assembly: '',
+        reason: 'npm run prove',
+      };
       await fenceAndPrint({ region: second, verb }, options, { output: QUIET, ask: async () => undefined });
       await wait(FENCE_PROPAGATION_MS);
     },
-    startKilling: createKilling(ring, { regions: [first, second], ...killing }),
+    startKilling: createKilling(cluster, { regions: [first, second], ...killing }),
     services: () => {
-      services ??= startServices(ring, [first, second]);
+      services ??= startServices(cluster, [first, second]);
       return services;
     },
-    mend: async (progress) => {
-      await recoverCluster(ring, progress);
+    recover: async (progress) => {
+      await recoverCluster(cluster, progress);
       await (await services)?.startMissing();
     },
     close: async () => {
@@ -145,23 +165,23 @@ export async function openEnvironment({ ring, ...killing }: ScenarioEnvironmentO
   };
 }
 
-async function recoverCluster(ring: TestCluster, progress: (text: string) => void): Promise<void> {
-  const { cuts, nodes } = await ring.status();
-  for (const [one, other] of cuts) await ring.heal(one, other);
+async function recoverCluster(cluster: TestCluster, progress: (text: string) => void): Promise<void> {
+  const { cuts, nodes } = await cluster.status();
+  for (const [one, other] of cuts) await cluster.heal(one, other);
   const stateOf = (name: string) => nodes.find((node) => node.name === name)?.state;
-  for (const node of ring.nodes) if (stateOf(node.name) === 'frozen') await ring.thaw(node);
-  const missing = ring.nodes.filter(({ name }) => stateOf(name) === 'stopped');
+  for (const node of cluster.nodes) if (stateOf(node.name) === 'frozen') await cluster.thaw(node);
+  const missing = cluster.nodes.filter(({ name }) => stateOf(name) === 'stopped');
   if (missing.length > 0) progress(`starting ${missing.map(({ name }) => name).join(', ')}`);
-  await Promise.all(missing.map((node) => ring.start(node)));
-  await ring.waitUntilAllUp();
-  await hintsDelivered(ring, progress);
+  await Promise.all(missing.map((node) => cluster.start(node)));
+  await cluster.waitUntilAllUp();
+  await hintsDelivered(cluster, progress);
 }
 
 /** Waits until all hints are delivered. @throws Error on timeout. */
-export async function hintsDelivered(ring: TestCluster, progress: (text: string) => void): Promise<void> {
+export async function hintsDelivered(cluster: TestCluster, progress: (text: string) => void): Promise<void> {
   const deadline = Date.now() + HINTS_TIMEOUT_MS;
   for (;;) {
-    const held = await Promise.all(ring.nodes.map(hintsHeldBy));
+    const held = await Promise.all(cluster.nodes.map(hintsHeldBy));
     const left = held.reduce((sum, count) => sum + count, 0);
     if (left === 0) return;
     if (Date.now() > deadline)

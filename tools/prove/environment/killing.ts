@@ -29,9 +29,12 @@ export interface KillingOptions {
   readonly killsMax?: number;
 }
 
-/** @returns a function that starts the kills. Concurrent scenarios share them, so that no region loses two nodes. */
+/**
+ * Returns a function that starts killing nodes. Concurrent scenarios share one kill loop per region, so that no region
+ * has two nodes down.
+ */
 export function createKilling(
-  ring: TestCluster,
+  cluster: TestCluster,
   { regions, killsMax = Number.POSITIVE_INFINITY }: KillingOptions,
 ): (random: Random) => Killing {
   const killers = new Map(regions.map((region) => [region, Promise.resolve()]));
@@ -41,12 +44,12 @@ export function createKilling(
   let kills = 0;
   let failure: unknown;
   const killIn = async (region: string, random: Random) => {
-    const nodes = ring.nodes.filter(({ dataCentre }) => dataCentre === region);
+    const nodes = cluster.nodes.filter(({ dataCentre }) => dataCentre === region);
     while (shouldContinue(region)) {
       const node = random.pick(nodes);
-      await ring.kill(node);
+      await cluster.kill(node);
       await wait(random.below(MAX_DOWNTIME_MS));
-      await ring.start(node);
+      await cluster.start(node);
       await waitUntilSeenUp(node, nodes);
       kills += 1;
       left.set(region, (left.get(region) ?? 0) - 1);

@@ -18,16 +18,19 @@ const READ_TIMEOUT_MS = 30_000;
 /** On a two-core host, the cluster can be unresponsive for this long while nodes are being killed. */
 const RETRY_TIMEOUT_MS = 120_000;
 const BETWEEN_TRIES_MS = 250;
-/** Live nodes agree within this time. Full schema agreement is impossible while nodes are down. */
+/**
+ * How long the driver waits for schema agreement. Live nodes agree within this time, and full agreement is impossible
+ * while nodes are down.
+ */
 const AGREEMENT_SECONDS_MAX = 1;
 
 /** Connects to a region as operator. */
-export async function openOperator(ring: TestCluster, region: string): Promise<Operator> {
+export async function openOperator(cluster: TestCluster, region: string): Promise<Operator> {
   const { default: cassandra } = await import('cassandra-driver');
-  const file = join(ring.description.secretsFolder, 'ring-role/operator.json');
+  const file = join(cluster.description.secretsFolder, 'ring-role/operator.json');
   const login = () => JSON.parse(readFileSync(file, 'utf8')) as Record<string, string>;
   const { authorityPem } = login();
-  const nodes = ring.nodes.filter(({ dataCentre }) => dataCentre === region);
+  const nodes = cluster.nodes.filter(({ dataCentre }) => dataCentre === region);
   const { client, close } = closableClient(cassandra, {
     contactPoints: nodes.map(({ address }) => address),
     localDataCenter: region,

@@ -10,7 +10,10 @@ import type { TestCluster } from '../cluster/test-cluster.ts';
 import { withRetries } from '../workload/with-retries.ts';
 import type { Operator } from './operator.ts';
 
-/** The scaled value of the longest TTL, which revocation markers have. All other TTLs scale in proportion. */
+/**
+ * The longest TTL after scaling. It applies to the markers of revoked tokens, and all other TTLs shrink by the same
+ * factor.
+ */
 export const LONGEST_MS = 10_000;
 
 export interface ShortTtlStore {
@@ -20,20 +23,21 @@ export interface ShortTtlStore {
 
 /** Opens a region's dbwriter store with scaled TTLs. Closing the store closes the client. */
 export async function openWithShortTtls(
-  ring: TestCluster,
+  cluster: TestCluster,
   {
     region,
     sessionIdleMs,
     longestMs = LONGEST_MS,
   }: { readonly region: string; readonly sessionIdleMs: number; readonly longestMs?: number },
 ): Promise<ShortTtlStore> {
-  const settings = ring.settings(region, 'dbwriter');
+  const settings = cluster.settings(region, 'dbwriter');
   const { client: own, confirmations } = await withRetries(() =>
     connectCassandra({ settings, now: Date.now, log: pino({ level: 'silent' }) }),
   );
   const client: CassandraClient = {
     ...own,
     write: (cql, values, options) => own.write(cql, shortened(values, longestMs), options),
+    // `decide` is a conditional write (LWT).
     decide: (cql, values, scope) => own.decide(cql, shortened(values, longestMs), scope),
   };
   const store = createCassandraStore({
@@ -52,7 +56,10 @@ function shortened(values: Values, longestMs: number): Values {
   return { ...values, seconds: Math.ceil((Number(values.seconds) * longestMs) / 1000 / REVOCATION_SECONDS) };
 }
 
-/** Only the tables that the final check reads, because each ALTER is slow while nodes are down. */
+/**
+ * The tables whose `gc_grace_seconds` is lowered. The list has only the tables that scenarios verify, because each
+ * ALTER is slow while nodes are down.
+ */
 const TABLES = ['picl_claims.accounts', 'picl.account_emails', 'picl.sessions', 'picl.one_time_tokens'];
 
 /** Lowers `gc_grace_seconds`, so that tombstones can be purged within seconds. */

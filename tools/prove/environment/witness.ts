@@ -1,4 +1,7 @@
-/** Turns replication of claims to the test cluster's witness on and off. */
+/**
+ * Turns the test cluster's witness on and off. The witness is a Cassandra node in a third region that holds a seventh
+ * replica of the claims (globally unique rows).
+ */
 
 import type { Replication } from '../../../app/cassandra/admin/cluster-plan.ts';
 import { dataCentresClause, describeReplication, readReplication } from '../../../app/cassandra/admin/replication.ts';
@@ -20,8 +23,8 @@ export interface Witness {
   leave(): Promise<void>;
 }
 
-export function witnessOf(ring: TestCluster, operator: Operator): Witness {
-  const { witness } = ring;
+export function witnessOf(cluster: TestCluster, operator: Operator): Witness {
+  const { witness } = cluster;
   const replicas = async (): Promise<Replication> => {
     const found = await readReplication({ read: operator.execute }, CLAIMS);
     if (found?.strategy !== 'data-centres') throw new Error(`${CLAIMS} ${describeReplication(found)}`);
@@ -32,7 +35,7 @@ export function witnessOf(ring: TestCluster, operator: Operator): Witness {
   let isStarted = false;
   return {
     join: async () => {
-      if (!isStarted) await ring.addWitness();
+      if (!isStarted) await cluster.addWitness();
       else await replicate({ ...(await replicas()), [witness.dataCentre]: 1 });
       isStarted = true;
     },

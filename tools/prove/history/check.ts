@@ -1,4 +1,7 @@
-/** The history checker: applies every consistency rule to each account and token. */
+/**
+ * The consistency checker of the fault-injection tests. It applies every rule to a history, which is the recorded
+ * operations of a run and the final state of each region.
+ */
 
 import { claimViolations } from './claim-rules.ts';
 import type { History, Violation } from './history.ts';
@@ -11,10 +14,10 @@ import { tokenViolations } from './token-rules.ts';
 export function checkHistory(history: History): readonly Violation[] {
   const stories = splitHistory(history);
   return [
-    ...stories.accounts.flatMap((story) => [
-      ...claimViolations(story, history),
-      ...passwordViolations(story, history),
-      ...orderViolations(story),
+    ...stories.accounts.flatMap((log) => [
+      ...claimViolations(log, history),
+      ...passwordViolations(log, history),
+      ...orderViolations(log),
     ]),
     ...tokenViolations(stories, history),
   ];

@@ -1,6 +1,7 @@
 /**
- * Consistency rules for accounts. An email has at most one account, which exists only if it was created, and stays
- * readable until it is deleted or replaced.
+ * Consistency rules that the fault-injection tests apply to the recorded operations on one email address. The address
+ * has at most one account. That account exists only if it was created, and stays readable until it is deleted or
+ * replaced.
  */
 
 import {
@@ -30,16 +31,16 @@ export function claimViolations(log: AccountLog, history: History): readonly Vio
 
 /** An acknowledged account must be in the final state, unless it may have been deleted or replaced. */
 function lostAccounts(log: AccountLog): readonly Violation[] {
-  const { email, creates, verifies, sets, finals } = log;
-  if (finals.length === 0) return [];
-  const acknowledged = [...creates, ...verifies, ...sets].filter(({ outcome }) => outcome === 'ok');
+  const { email, creates, verifies, passwordChanges, finalStates } = log;
+  if (finalStates.length === 0) return [];
+  const acknowledged = [...creates, ...verifies, ...passwordChanges].filter(({ outcome }) => outcome === 'ok');
   const lost = new Map<string, readonly AccountWrite[]>();
   for (const [uid, own] of Map.groupBy(acknowledged, (one) => one.uid)) {
-    const isLost = finals.some(({ seen }) => seen?.uid !== uid);
+    const isLost = finalStates.some(({ seen }) => seen?.uid !== uid);
     if (isLost && removalsOf(log, uid).length === 0) lost.set(uid, own);
   }
   return [...lost].map(([uid, own]) => {
-    const holder = finals.find(({ seen }) => seen !== undefined && seen.uid !== uid)?.seen;
+    const holder = finalStates.find(({ seen }) => seen !== undefined && seen.uid !== uid)?.seen;
     if (holder === undefined)
       return violation(log, 'lost-write', own, `account ${uid} of ${email} is missing but was never deleted`);
     const others = creates.filter((one) => one.uid === holder.uid);
@@ -50,8 +51,8 @@ function lostAccounts(log: AccountLog): readonly Violation[] {
 
 /** An account whose deletion was acknowledged does not return. */
 function resurrectedAccounts(log: AccountLog): readonly Violation[] {
-  const { creates, deletes, finals } = log;
-  return finals.flatMap(({ seen, region }) => {
+  const { creates, deletes, finalStates } = log;
+  return finalStates.flatMap(({ seen, region }) => {
     if (seen === undefined) return [];
     const removals = [
       ...deletes.filter(({ uid, outcome }) => uid === seen.uid && outcome === 'ok'),
@@ -65,7 +66,7 @@ function resurrectedAccounts(log: AccountLog): readonly Violation[] {
 }
 
 function lostVerifications(log: AccountLog): readonly Violation[] {
-  return log.finals.flatMap(({ seen, region }) => {
+  return log.finalStates.flatMap(({ seen, region }) => {
     if (seen === undefined || seen.verified) return [];
     const lost = [
       ...log.verifies.filter(({ uid, outcome }) => uid === seen.uid && outcome === 'ok'),
@@ -76,7 +77,9 @@ function lostVerifications(log: AccountLog): readonly Violation[] {
   });
 }
 
-/** Only an unverified account may be replaced. An account that was deleted meanwhile may be replaced in any case. */
+/**
+ * A sign-up may replace only an unverified account. The rule is skipped if the replaced account may have been deleted.
+ */
 function replacedAndVerified(log: AccountLog): readonly Violation[] {
   const { creates, verifies, deletes } = log;
   return creates.flatMap((create) => {
@@ -91,11 +94,11 @@ function replacedAndVerified(log: AccountLog): readonly Violation[] {
 }
 
 function differingRegions(log: AccountLog): readonly Violation[] {
-  const [first, ...others] = log.finals;
+  const [first, ...others] = log.finalStates;
   return others.flatMap((other) => {
     if (first === undefined || describe(first) === describe(other)) return [];
     const uids = [first, other].map(({ seen }) => seen?.uid);
-    const writes = [...log.creates, ...log.sets, ...log.verifies, ...log.deletes].filter(
+    const writes = [...log.creates, ...log.passwordChanges, ...log.verifies, ...log.deletes].filter(
       (one) => uids.includes(one.uid) && mayHaveHappened(one),
     );
     const text = `${first.region} has ${describe(first)}, ${other.region} has ${describe(other)}`;
@@ -111,7 +114,7 @@ function describe({ seen }: FinalAccount): string {
 
 /** An existing account must come from a create that was not rejected, be readable by uid, and accept its password. */
 function unusableAccounts(log: AccountLog): readonly Violation[] {
-  return log.finals.flatMap(({ seen, region, inDirectory, opens }) => {
+  return log.finalStates.flatMap(({ seen, region, inDirectory, opens }) => {
     if (seen === undefined) return [];
     const { uid } = seen;
     const writes = passwordWritesOf(log, uid);
@@ -132,8 +135,10 @@ function unusableAccounts(log: AccountLog): readonly Violation[] {
 
 /** Every rejection needs a cause: another operation that may have taken effect before the rejection was returned. */
 function unexplainedRejections(log: AccountLog): readonly Violation[] {
-  const { creates, verifies, sets, deletes } = log;
-  const refused = [...creates, ...verifies, ...sets, ...deletes].filter(({ outcome }) => outcome === 'refused');
+  const { creates, verifies, passwordChanges, deletes } = log;
+  const refused = [...creates, ...verifies, ...passwordChanges, ...deletes].filter(
+    ({ outcome }) => outcome === 'refused',
+  );
   return refused.flatMap((one) =>
     causesOf(log, one).some((cause) => mayPrecede(cause, one))
       ? []
@@ -148,13 +153,15 @@ function unexplainedRejections(log: AccountLog): readonly Violation[] {
   );
 }
 
+/** Returns the writes that could explain why a write was rejected. */
 function causesOf(log: AccountLog, refused: AccountWrite): readonly AccountWrite[] {
-  const { creates, verifies, sets } = log;
+  const { creates, verifies, passwordChanges } = log;
   const done = (all: readonly AccountWrite[]) => all.filter((one) => one !== refused && mayHaveHappened(one));
   if (refused.kind === 'create') return done(creates);
   const { uid } = refused;
   const own = (all: readonly AccountWrite[]) => done(all).filter((one) => one.uid === uid);
-  // If the account may not exist yet, it is valid to reject the operation as unknown.
+  // A write counts as its own cause if the account may not have existed yet, because "unknown account" is then a valid
+  // response.
   const creation = creates.find((one) => one.uid === uid);
   const isCertain = creation?.outcome === 'ok' && isBefore(creation, refused);
   const causes = [...removalsOf(log, uid), ...(isCertain ? [] : [refused])];
@@ -164,7 +171,7 @@ function causesOf(log: AccountLog, refused: AccountWrite): readonly AccountWrite
     case 'set-password': {
       const seen = passwordWritesOf(log, uid).find(({ password }) => password.generation === refused.seenGeneration);
       const isSeenCertain = seen?.outcome === 'ok' && isBefore(seen, refused);
-      return [...causes, ...own(sets), ...(isSeenCertain ? [] : [refused])];
+      return [...causes, ...own(passwordChanges), ...(isSeenCertain ? [] : [refused])];
     }
     case 'delete':
       return [...causes, ...own(verifies)];
@@ -191,10 +198,10 @@ function readsAfterDeletion(log: AccountLog, history: History): readonly Violati
   });
 }
 
-/** An existing account must be found from every region, because a miss is confirmed globally. */
+/** Every region must find an existing account, because the store repeats a local miss as a cross-region read. */
 function missingReads(log: AccountLog): readonly Violation[] {
-  const { creates, verifies, sets, reads } = log;
-  const acknowledged = [...creates, ...verifies, ...sets].filter(({ outcome }) => outcome === 'ok');
+  const { creates, verifies, passwordChanges, reads } = log;
+  const acknowledged = [...creates, ...verifies, ...passwordChanges].filter(({ outcome }) => outcome === 'ok');
   return reads.flatMap((read) => {
     if (read.outcome !== 'ok' || read.seen !== undefined) return [];
     const existing = acknowledged.filter(

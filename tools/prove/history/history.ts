@@ -1,4 +1,7 @@
-/** Types for a recorded history: the operations of a run as clients observed them, and each region's final state. */
+/**
+ * Types for the history that a fault-injection test records: the operations as clients observed them, and each region's
+ * final state.
+ */
 
 import type { OneTimeTokenKind } from '../../../app/storage/records.ts';
 
@@ -51,6 +54,7 @@ export interface Verify extends AccountAttempt {
 }
 export interface SetPassword extends AccountAttempt {
   readonly kind: 'set-password';
+  /** The generation (password version) that the client read. The write is conditional on it. */
   readonly seenGeneration: number;
   readonly password: PasswordMark;
 }
@@ -84,9 +88,9 @@ export interface TokenCreation extends TokenAttempt {
   readonly tokenKind: OneTimeTokenKind;
   readonly uid: string;
   readonly generation: number;
-  /** Groups tokens of which only the newest is valid. Undefined if several may be valid. */
+  /** A group key. Only the newest token in a group is valid. Undefined if this token does not replace older tokens. */
   readonly newestOf: string | undefined;
-  /** ms; rules ignore the token from then on. */
+  /** The expiry time in ms. After it, the checker no longer requires the token to be valid. */
   readonly expiresAt: number;
 }
 /** An attempt to consume a one-time token. */
@@ -109,7 +113,7 @@ export interface SeenAccount {
 
 /** The state of each region after convergence. */
 export interface FinalState {
-  /** ms; when it was read. */
+  /** When the state was read, in ms. */
   readonly at: number;
   /** One entry per region and email in the history. */
   readonly accounts: readonly FinalAccount[];
@@ -143,6 +147,11 @@ export interface Violation {
   readonly text: string;
 }
 
+/**
+ * The rule ids in the JSON report. `from-nobody` means data that no operation wrote, `claim-without-directory` an
+ * account missing from the uid index, and `no-order` writes that are not linearizable. A `dead` token is revoked,
+ * an `ended` account is deleted, and a `standing` account still exists.
+ */
 export type Rule =
   | 'lost-write'
   | 'duplicate-claim'

@@ -1,4 +1,4 @@
-/** Checks that the writes to one email are linearizable. */
+/** Checks that the writes that a fault-injection test recorded for one email address are linearizable. */
 
 import { type AccountWrite, mayHaveHappened, type Violation } from './history.ts';
 import { type AccountLog, namesOf } from './split.ts';
@@ -10,8 +10,9 @@ const STEPS_MAX = 200_000;
 type Claim = { readonly uid: string; readonly verified: boolean; readonly generation: number } | undefined;
 
 interface SearchState {
+  /** The indexes of the writes that have been ordered so far. */
   readonly placed: ReadonlySet<number>;
-  readonly claim: Claim;
+  readonly account: Claim;
 }
 
 /**
@@ -20,11 +21,11 @@ interface SearchState {
  * @see Wing and Gong, Testing and Verifying Concurrent Objects, 1993
  */
 export function orderViolations(log: AccountLog): readonly Violation[] {
-  const { email, creates, verifies, sets, deletes, finals } = log;
-  const writes: readonly AccountWrite[] = [...creates, ...verifies, ...sets, ...deletes]
+  const { email, creates, verifies, passwordChanges, deletes, finalStates } = log;
+  const writes: readonly AccountWrite[] = [...creates, ...verifies, ...passwordChanges, ...deletes]
     .filter(mayHaveHappened)
     .sort((left, right) => left.invokedAt - right.invokedAt);
-  const [end] = finals;
+  const [end] = finalStates;
   if (writes.length === 0 || end === undefined) return [];
   const search = findOrder(writes, end.seen);
   if (search.found) return [];
@@ -37,7 +38,7 @@ export function orderViolations(log: AccountLog): readonly Violation[] {
 }
 
 function findOrder(writes: readonly AccountWrite[], end: Claim) {
-  const open: SearchState[] = [{ placed: new Set(), claim: undefined }];
+  const open: SearchState[] = [{ placed: new Set(), account: undefined }];
   const known = new Set<string>();
   let deepest: ReadonlySet<number> = new Set();
   for (let steps = 0; steps < STEPS_MAX; steps += 1) {
@@ -45,7 +46,7 @@ function findOrder(writes: readonly AccountWrite[], end: Claim) {
     if (position === undefined) return { found: false, undecided: false, deepest };
     if (position.placed.size > deepest.size) deepest = position.placed;
     const { isComplete, indexes } = nextOf(writes, position.placed);
-    if (isComplete && isSame(position.claim, end)) return { found: true, undecided: false, deepest };
+    if (isComplete && isSame(position.account, end)) return { found: true, undecided: false, deepest };
     for (const next of indexes.flatMap((index) => withNext(writes, position, index))) {
       const key = keyOf(next);
       if (!known.has(key)) open.push(next);
@@ -58,17 +59,17 @@ function findOrder(writes: readonly AccountWrite[], end: Claim) {
 /** Returns the search state after one more write, or nothing if the write cannot succeed at that point. */
 function withNext(
   writes: readonly AccountWrite[],
-  { placed, claim }: SearchState,
+  { placed, account }: SearchState,
   index: number,
 ): readonly SearchState[] {
   const write = writes[index];
-  const after = write === undefined ? undefined : apply(write, claim);
-  return after === undefined ? [] : [{ placed: new Set(placed).add(index), claim: after.claim }];
+  const after = write === undefined ? undefined : apply(write, account);
+  return after === undefined ? [] : [{ placed: new Set(placed).add(index), account: after.account }];
 }
 
 /**
- * Returns the writes that may come next: those invoked before any remaining acknowledged write completed. The search
- * pops from the end, so it tries acknowledged before unknown, and earlier before later.
+ * Returns the writes that may come next, which are those invoked before any remaining acknowledged write completed. The
+ * search takes candidates from the end of the list, so it tries acknowledged writes first, oldest first.
  */
 function nextOf(writes: readonly AccountWrite[], placed: ReadonlySet<number>) {
   const left = [...writes.keys()].filter((index) => !placed.has(index));
@@ -83,29 +84,29 @@ function nextOf(writes: readonly AccountWrite[], placed: ReadonlySet<number>) {
 }
 
 /** Applies a write to the model. Returns undefined if its precondition fails. */
-function apply(write: AccountWrite, claim: Claim): { readonly claim: Claim } | undefined {
-  const isOwn = claim !== undefined && claim.uid === write.uid;
+function apply(write: AccountWrite, account: Claim): { readonly account: Claim } | undefined {
+  const isOwn = account !== undefined && account.uid === write.uid;
   switch (write.kind) {
     case 'create': {
-      const isFree = claim === undefined || (claim.uid === write.replacesUid && !claim.verified);
+      const isFree = account === undefined || (account.uid === write.replacesUid && !account.verified);
       const { uid, verified, password } = write;
-      return isFree ? { claim: { uid, verified, generation: password.generation } } : undefined;
+      return isFree ? { account: { uid, verified, generation: password.generation } } : undefined;
     }
     case 'verify':
-      return isOwn ? { claim: { ...claim, verified: true } } : undefined;
+      return isOwn ? { account: { ...account, verified: true } } : undefined;
     case 'set-password':
-      if (!isOwn || claim.generation !== write.seenGeneration) return undefined;
-      return { claim: { ...claim, generation: write.password.generation } };
+      if (!isOwn || account.generation !== write.seenGeneration) return undefined;
+      return { account: { ...account, generation: write.password.generation } };
     case 'delete':
-      return isOwn ? { claim: undefined } : undefined;
+      return isOwn ? { account: undefined } : undefined;
   }
 }
 
-function isSame(claim: Claim, end: Claim): boolean {
-  if (claim === undefined || end === undefined) return claim === end;
-  return claim.uid === end.uid && claim.verified === end.verified && claim.generation === end.generation;
+function isSame(account: Claim, end: Claim): boolean {
+  if (account === undefined || end === undefined) return account === end;
+  return account.uid === end.uid && account.verified === end.verified && account.generation === end.generation;
 }
 
-function keyOf({ placed, claim }: SearchState): string {
-  return `${[...placed].sort((left, right) => left - right).join()} ${claim?.uid} ${claim?.verified} ${claim?.generation}`;
+function keyOf({ placed, account }: SearchState): string {
+  return `${[...placed].sort((left, right) => left - right).join()} ${account?.uid} ${account?.verified} ${account?.generation}`;
 }

@@ -1,6 +1,6 @@
 /**
- * Consistency rules for passwords. All fields come from one change, acknowledged changes are not lost, and the
- * generation never decreases.
+ * Consistency rules that the fault-injection tests apply to passwords. All password fields come from one change,
+ * acknowledged changes are not lost, and the generation (the password's version number) never decreases.
  */
 
 import {
@@ -18,20 +18,27 @@ export function passwordViolations(log: AccountLog, history: History): readonly 
   return [
     ...setsTwice(log),
     ...log.reads.flatMap((read) => (read.seen === undefined ? [] : wrongFields(log, read.seen, [read]))),
-    ...log.finals.flatMap(({ seen }) => (seen === undefined ? [] : wrongFields(log, seen, []))),
-    ...log.finals.flatMap((final) => lostSets(log, final)),
+    ...log.finalStates.flatMap(({ seen }) => (seen === undefined ? [] : wrongFields(log, seen, []))),
+    ...log.finalStates.flatMap((final) => lostSets(log, final)),
     ...nonMonotonicReads(log, history),
   ];
 }
 
 /** At most one password change per observed generation may be acknowledged. */
 function setsTwice(log: AccountLog): readonly Violation[] {
-  const acknowledged = log.sets.filter(({ outcome }) => outcome === 'ok');
+  const acknowledged = log.passwordChanges.filter(({ outcome }) => outcome === 'ok');
   const byGeneration = Map.groupBy(acknowledged, ({ uid, seenGeneration }) => `${uid} at generation ${seenGeneration}`);
-  return [...byGeneration].flatMap(([what, sets]) =>
-    sets.length < 2
+  return [...byGeneration].flatMap(([what, passwordChanges]) =>
+    passwordChanges.length < 2
       ? []
-      : [violation(log, 'password-set-twice', sets, `${sets.length} passwords were set for ${what}`)],
+      : [
+          violation(
+            log,
+            'password-set-twice',
+            passwordChanges,
+            `${passwordChanges.length} passwords were set for ${what}`,
+          ),
+        ],
   );
 }
 
@@ -61,7 +68,7 @@ function wrongFields(log: AccountLog, seen: SeenAccount, by: readonly { id: stri
 
 function lostSets(log: AccountLog, { seen, region }: FinalAccount): readonly Violation[] {
   if (seen === undefined) return [];
-  const own = log.sets.filter(({ uid, outcome }) => uid === seen.uid && outcome === 'ok');
+  const own = log.passwordChanges.filter(({ uid, outcome }) => uid === seen.uid && outcome === 'ok');
   const lost = own.filter(({ password: { generation, fields } }) => {
     if (generation !== seen.generation) return generation > seen.generation;
     return Object.entries(fields).some(([name, value]) => seen.fields[name] !== value);
@@ -80,9 +87,9 @@ interface Observation {
 }
 
 /**
- * Monotonic reads: generation and verification never regress within a region, or in the final state. Reads made before
- * the account had to be replicated are exempt within their region, because their global confirmation may have been
- * ahead of the local replicas.
+ * Checks monotonic reads: an account's generation and verified flag never regress within a region, or in the final
+ * state. A read made while a new account may still be replicating is compared only with the final state. Such a read
+ * may have fallen back to a cross-region read, which can be ahead of the local replicas.
  */
 function nonMonotonicReads(log: AccountLog, history: History): readonly Violation[] {
   const observations: readonly Observation[] = log.reads.flatMap((read) =>
@@ -92,7 +99,7 @@ function nonMonotonicReads(log: AccountLog, history: History): readonly Violatio
     ({ seen, region, invokedAt }) => invokedAt > visibleFrom(log, seen.uid, { region, history }),
   );
   const [invokedAt, completedAt] = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY];
-  const ends: readonly Observation[] = log.finals.flatMap(({ region, seen }) =>
+  const ends: readonly Observation[] = log.finalStates.flatMap(({ region, seen }) =>
     seen === undefined ? [] : [{ id: `the end in ${region}`, region, invokedAt, completedAt, seen }],
   );
   const places = Map.groupBy(own, ({ region, seen }) => `${region} ${seen.uid}`);

@@ -1,4 +1,7 @@
-/** Splits a history into one operation log per email and per token, so that rules can check each separately. */
+/**
+ * Splits the history that a fault-injection test recorded into one operation log per email address and per token, so
+ * that the consistency rules can check each log separately.
+ */
 
 import {
   type AccountWrite,
@@ -23,19 +26,19 @@ export interface AccountLog {
   readonly email: string;
   readonly creates: readonly Create[];
   readonly verifies: readonly Verify[];
-  readonly sets: readonly SetPassword[];
+  readonly passwordChanges: readonly SetPassword[];
   readonly deletes: readonly Delete[];
   readonly reads: readonly ReadAccount[];
-  readonly finals: readonly FinalAccount[];
+  readonly finalStates: readonly FinalAccount[];
 }
 
 export interface TokenLog {
   readonly storedId: string;
-  readonly births: readonly (SessionCreation | TokenCreation)[];
-  readonly deaths: readonly SessionEnd[];
+  readonly creations: readonly (SessionCreation | TokenCreation)[];
+  readonly signOuts: readonly SessionEnd[];
   readonly uses: readonly SessionUse[];
-  readonly takes: readonly TokenUse[];
-  readonly finals: readonly FinalToken[];
+  readonly consumptions: readonly TokenUse[];
+  readonly finalStates: readonly FinalToken[];
 }
 
 export interface SplitHistory {
@@ -55,21 +58,21 @@ export function splitHistory({ operations, final }: History): SplitHistory {
         email,
         creates: ofKind(own, 'create'),
         verifies: ofKind(own, 'verify'),
-        sets: ofKind(own, 'set-password'),
+        passwordChanges: ofKind(own, 'set-password'),
         deletes: ofKind(own, 'delete'),
         reads: ofKind(own, 'read-account'),
-        finals: finalsByEmail.get(email) ?? [],
+        finalStates: finalsByEmail.get(email) ?? [],
       };
     }),
     tokens: [...new Set([...byToken.keys(), ...finalsByToken.keys()])].map((storedId) => {
       const own = byToken.get(storedId) ?? [];
       return {
         storedId,
-        births: [...ofKind(own, 'session-birth'), ...ofKind(own, 'token-birth')],
-        deaths: ofKind(own, 'session-death'),
+        creations: [...ofKind(own, 'session-birth'), ...ofKind(own, 'token-birth')],
+        signOuts: ofKind(own, 'session-death'),
         uses: ofKind(own, 'session-use'),
-        takes: ofKind(own, 'token-use'),
-        finals: finalsByToken.get(storedId) ?? [],
+        consumptions: ofKind(own, 'token-use'),
+        finalStates: finalsByToken.get(storedId) ?? [],
       };
     }),
   };
@@ -84,8 +87,11 @@ export function removalsOf({ creates, deletes }: AccountLog, uid: string): reado
 }
 
 /** Returns an account's create and password changes, regardless of outcome. */
-export function passwordWritesOf({ creates, sets }: AccountLog, uid: string): readonly (Create | SetPassword)[] {
-  return [...creates, ...sets].filter((one) => one.uid === uid);
+export function passwordWritesOf(
+  { creates, passwordChanges }: AccountLog,
+  uid: string,
+): readonly (Create | SetPassword)[] {
+  return [...creates, ...passwordChanges].filter((one) => one.uid === uid);
 }
 
 export function namesOf(operations: readonly { readonly id: string }[]): readonly string[] {

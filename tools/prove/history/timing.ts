@@ -1,4 +1,4 @@
-/** Real-time ordering of operations, within a region and across regions. */
+/** Real-time ordering of recorded operations, for the consistency checker of the fault-injection tests. */
 
 import type { History, Operation } from './history.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Consistency rules for tokens. Revoked tokens stay revoked, valid tokens are accepted, and one-time tokens are used
- * only once.
+ * Consistency rules that the fault-injection tests apply to tokens. Revoked tokens stay revoked, valid tokens are
+ * accepted, and one-time tokens are used only once.
  */
 
 import {
@@ -21,69 +21,76 @@ import { isBefore, mayPrecede, readableFrom } from './timing.ts';
 type Revocation = Operation;
 
 interface TokenLifecycle {
-  readonly story: TokenLog;
-  readonly birth: SessionCreation | TokenCreation;
+  readonly log: TokenLog;
+  readonly creation: SessionCreation | TokenCreation;
   /** All operations that may have revoked the token. */
-  readonly killers: readonly Revocation[];
-  /** Tokens in the same `newestOf` group that may be newer than this one. */
-  readonly rivals: readonly TokenCreation[];
-  /** The write that set the token's generation; undefined if it predates the history. */
-  readonly maker: Operation | undefined;
+  readonly possibleRevocations: readonly Revocation[];
+  /** Tokens that may have superseded this token. Only the newest token with the same `newestOf` key is valid. */
+  readonly competingTokens: readonly TokenCreation[];
+  /** The write that set the password under which the token was issued. Undefined if that write predates the history. */
+  readonly passwordWrite: Operation | undefined;
 }
 
 export function tokenViolations({ accounts, tokens }: SplitHistory, history: History): readonly Violation[] {
   const byUid = new Map<string, AccountLog>();
-  for (const story of accounts) for (const { uid } of story.creates) byUid.set(uid, story);
-  const births = tokens.flatMap((story) => story.births.filter((creation) => creation.kind === 'token-birth'));
-  const rivals = Map.groupBy(births, ({ newestOf, storedId }) => newestOf ?? storedId);
+  for (const log of accounts) for (const { uid } of log.creates) byUid.set(uid, log);
+  const creations = tokens.flatMap((log) => log.creations.filter((creation) => creation.kind === 'token-birth'));
+  const competingTokens = Map.groupBy(creations, ({ newestOf, storedId }) => newestOf ?? storedId);
   return [
-    ...tokens.flatMap((story) => {
-      const creation = story.births.find(mayHaveHappened);
-      if (creation === undefined) return neverCreated(story);
-      const lifecycle = lifecycleOf(story, creation, { account: byUid.get(creation.uid), rivals });
-      return [...usedTwice(story), ...uses(lifecycle, history), ...finalStateViolations(lifecycle, history)];
+    ...tokens.flatMap((log) => {
+      const creation = log.creations.find(mayHaveHappened);
+      if (creation === undefined) return neverCreated(log);
+      const lifecycle = lifecycleOf(log, creation, { account: byUid.get(creation.uid), competingTokens });
+      return [...usedTwice(log), ...uses(lifecycle, history), ...finalStateViolations(lifecycle, history)];
     }),
-    ...severalAlive(tokens, rivals),
+    ...severalAlive(tokens, competingTokens),
   ];
 }
 
-function neverCreated(story: TokenLog): readonly Violation[] {
-  const taken = [...story.uses, ...story.takes].filter(({ outcome }) => outcome === 'ok');
-  const { storedId, finals, births } = story;
-  if (taken.length === 0 && !finals.some(({ usable }) => usable)) return [];
-  return [violation(storedId, 'from-nobody', [...births, ...taken], 'a token that was never created was accepted')];
+function neverCreated(log: TokenLog): readonly Violation[] {
+  const taken = [...log.uses, ...log.consumptions].filter(({ outcome }) => outcome === 'ok');
+  const { storedId, finalStates, creations } = log;
+  if (taken.length === 0 && !finalStates.some(({ usable }) => usable)) return [];
+  return [violation(storedId, 'from-nobody', [...creations, ...taken], 'a token that was never created was accepted')];
 }
 
 function lifecycleOf(
-  story: TokenLog,
-  birth: SessionCreation | TokenCreation,
-  { account, rivals }: { account: AccountLog | undefined; rivals: ReadonlyMap<string, readonly TokenCreation[]> },
+  log: TokenLog,
+  creation: SessionCreation | TokenCreation,
+  {
+    account,
+    competingTokens,
+  }: { account: AccountLog | undefined; competingTokens: ReadonlyMap<string, readonly TokenCreation[]> },
 ): TokenLifecycle {
-  const { uid, generation } = birth;
-  const same = birth.kind === 'token-birth' ? (rivals.get(birth.newestOf ?? birth.storedId) ?? []) : [];
-  const others = same.filter((one) => one !== birth && mayHaveHappened(one));
+  const { uid, generation } = creation;
+  const same =
+    creation.kind === 'token-birth' ? (competingTokens.get(creation.newestOf ?? creation.storedId) ?? []) : [];
+  const others = same.filter((one) => one !== creation && mayHaveHappened(one));
   const ofAccount =
     account === undefined
       ? []
       : [
-          ...account.sets.filter((set) => set.uid === uid && set.password.generation > generation),
+          ...account.passwordChanges.filter((set) => set.uid === uid && set.password.generation > generation),
           ...removalsOf(account, uid),
         ];
   return {
-    story,
-    birth,
-    killers: [...story.deaths, ...story.takes, ...ofAccount, ...others.filter((one) => isBefore(birth, one))].filter(
-      mayHaveHappened,
-    ),
-    rivals: others.filter((one) => !isBefore(one, birth)),
-    maker: account && passwordWritesOf(account, uid).find(({ password }) => password.generation === generation),
+    log,
+    creation,
+    possibleRevocations: [
+      ...log.signOuts,
+      ...log.consumptions,
+      ...ofAccount,
+      ...others.filter((one) => isBefore(creation, one)),
+    ].filter(mayHaveHappened),
+    competingTokens: others.filter((one) => !isBefore(one, creation)),
+    passwordWrite: account && passwordWritesOf(account, uid).find(({ password }) => password.generation === generation),
   };
 }
 
 /** A one-time token may be consumed at most once per region. */
-function usedTwice({ storedId, takes }: TokenLog): readonly Violation[] {
+function usedTwice({ storedId, consumptions }: TokenLog): readonly Violation[] {
   const taken = Map.groupBy(
-    takes.filter(({ outcome }) => outcome === 'ok'),
+    consumptions.filter(({ outcome }) => outcome === 'ok'),
     ({ region }) => region,
   );
   return [...taken].flatMap(([region, own]) =>
@@ -94,52 +101,55 @@ function usedTwice({ storedId, takes }: TokenLog): readonly Violation[] {
 }
 
 function uses(lifecycle: TokenLifecycle, history: History): readonly Violation[] {
-  const { story } = lifecycle;
-  return [...story.uses, ...story.takes].flatMap((use) => {
+  const { log } = lifecycle;
+  return [...log.uses, ...log.consumptions].flatMap((use) => {
     if (use.outcome === 'refused') return wasDefinitelyValid(lifecycle, use) ? [refusedUse(lifecycle, use)] : [];
     if (use.outcome !== 'ok') return [];
-    const revocations = lifecycle.killers.filter(
+    const revocations = lifecycle.possibleRevocations.filter(
       (one) => one !== use && one.outcome === 'ok' && readableFrom(one, use.region, history) < use.invokedAt,
     );
     if (revocations.length === 0) return [];
     const text = `a revoked token was accepted in ${use.region}`;
-    return [violation(story.storedId, 'dead-token-taken', [...revocations, use], text)];
+    return [violation(log.storedId, 'dead-token-taken', [...revocations, use], text)];
   });
 }
 
 /**
- * Whether a token was definitely valid throughout a use. Its region does not matter, because rejections are confirmed
- * globally.
+ * Whether a token was definitely valid for the whole duration of a request. The request's region does not matter,
+ * because the store checks all regions before it rejects a token.
  */
-function wasDefinitelyValid({ birth, killers, rivals, maker }: TokenLifecycle, use: SessionUse | TokenUse): boolean {
-  if (birth.outcome !== 'ok' || !isBefore(birth, use) || isExpired(birth, use.completedAt)) return false;
-  if (maker !== undefined && !(maker.outcome === 'ok' && isBefore(maker, use))) return false;
-  return ![...killers, ...rivals].some((one) => one !== use && mayPrecede(one, use));
+function wasDefinitelyValid(
+  { creation, possibleRevocations, competingTokens, passwordWrite }: TokenLifecycle,
+  use: SessionUse | TokenUse,
+): boolean {
+  if (creation.outcome !== 'ok' || !isBefore(creation, use) || isExpired(creation, use.completedAt)) return false;
+  if (passwordWrite !== undefined && !(passwordWrite.outcome === 'ok' && isBefore(passwordWrite, use))) return false;
+  return ![...possibleRevocations, ...competingTokens].some((one) => one !== use && mayPrecede(one, use));
 }
 
 function isExpired(creation: SessionCreation | TokenCreation, at: number): boolean {
   return creation.kind === 'token-birth' && creation.expiresAt <= at;
 }
 
-function refusedUse({ story, birth }: TokenLifecycle, use: SessionUse | TokenUse): Violation {
-  const text = `a token created in ${birth.region} and never revoked was rejected in ${use.region}`;
-  return violation(story.storedId, 'valid-token-refused', [birth, use], text);
+function refusedUse({ log, creation }: TokenLifecycle, use: SessionUse | TokenUse): Violation {
+  const text = `a token created in ${creation.region} and never revoked was rejected in ${use.region}`;
+  return violation(log.storedId, 'valid-token-refused', [creation, use], text);
 }
 
 /** In the final state, a revoked token is invalid in every region, and any other token is valid in every region. */
 function finalStateViolations(
-  { story, birth, killers, rivals, maker }: TokenLifecycle,
+  { log, creation, possibleRevocations, competingTokens, passwordWrite }: TokenLifecycle,
   { final }: History,
 ): readonly Violation[] {
-  const { storedId } = story;
-  const dead = killers.filter(({ outcome }) => outcome === 'ok');
-  const isWhole = birth.outcome === 'ok' && (maker === undefined || maker.outcome === 'ok');
-  const isLeft = isWhole && killers.length + rivals.length === 0 && !isExpired(birth, final.at);
-  return story.finals.flatMap(({ region, usable }) => {
+  const { storedId } = log;
+  const dead = possibleRevocations.filter(({ outcome }) => outcome === 'ok');
+  const isWhole = creation.outcome === 'ok' && (passwordWrite === undefined || passwordWrite.outcome === 'ok');
+  const isLeft = isWhole && possibleRevocations.length + competingTokens.length === 0 && !isExpired(creation, final.at);
+  return log.finalStates.flatMap(({ region, usable }) => {
     if (usable && dead.length > 0)
-      return [violation(storedId, 'dead-token-alive', [birth, ...dead], `a revoked token is valid in ${region}`)];
+      return [violation(storedId, 'dead-token-alive', [creation, ...dead], `a revoked token is valid in ${region}`)];
     if (!usable && isLeft)
-      return [violation(storedId, 'lost-write', [birth], `a token that was never revoked is missing in ${region}`)];
+      return [violation(storedId, 'lost-write', [creation], `a token that was never revoked is missing in ${region}`)];
     return [];
   });
 }
@@ -147,13 +157,16 @@ function finalStateViolations(
 /** At most one token per `newestOf` group is valid in the final state. */
 function severalAlive(
   tokens: readonly TokenLog[],
-  rivals: ReadonlyMap<string, readonly TokenCreation[]>,
+  competingTokens: ReadonlyMap<string, readonly TokenCreation[]>,
 ): readonly Violation[] {
   const usableIn = new Map(
-    tokens.map(({ storedId, finals }) => [storedId, finals.filter(({ usable }) => usable).map(({ region }) => region)]),
+    tokens.map(({ storedId, finalStates }) => [
+      storedId,
+      finalStates.filter(({ usable }) => usable).map(({ region }) => region),
+    ]),
   );
-  return [...rivals].flatMap(([newestOf, births]) => {
-    const alive = births.flatMap((creation) =>
+  return [...competingTokens].flatMap(([newestOf, creations]) => {
+    const alive = creations.flatMap((creation) =>
       (usableIn.get(creation.storedId) ?? []).map((region) => ({ id: creation.id, region })),
     );
     return [...Map.groupBy(alive, ({ region }) => region)].flatMap(([region, own]) =>

@@ -1,6 +1,6 @@
 /**
- * All fault-injection scenarios, ordered to minimize node restarts. Those that need an intact cluster run first; those
- * that add the witness or leave state behind run last.
+ * All fault-injection scenarios of `npm run prove`, ordered to minimize Cassandra restarts. Scenarios that need an
+ * intact cluster run first. Scenarios that add a third region or leave state behind run last.
  */
 
 import type { Scenario } from '../scenario.ts';

@@ -1,5 +1,7 @@
 /**
- * Scenario `assignments.race`: first sign-ins and key changes race from both regions while Cassandra nodes are killed.
+ * Fault-injection scenario `assignments.race`: both regions concurrently assign the same Sync users to storage nodes,
+ * while Cassandra nodes are killed. Each user must get exactly one assignment per client state (a hash of the user's
+ * Sync key).
  */
 
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
@@ -18,7 +20,9 @@ const SMALL_SCALE_CONCURRENCY = 2;
 const RACERS_PER_REGION = 2;
 const SERVICE = 'sync-1.5';
 const NODES = 4;
-/** Total capacity relative to demand. It is tight, so that writers also compete for slots. */
+/**
+ * The total capacity of the storage nodes relative to demand. It is tight, so that writers also compete for capacity.
+ */
 const CAPACITY_FACTOR = 1.3;
 const REQUESTER = { clientAddress: 'proof' };
 
@@ -32,7 +36,7 @@ interface AssignmentResponse {
 
 export const assignmentsRace: Scenario = {
   name: 'assignments.race',
-  bar: 0,
+  maxRatio: 0,
   run: async (context) => {
     const { environment, scale, seed, runName, progress } = context;
     const users = scaled(USERS, scale, { atLeast: 30 });
@@ -60,8 +64,8 @@ export const assignmentsRace: Scenario = {
       done += 1;
       progress(`${done} of ${users} users`);
     }).finally(() => killing.stop());
-    await environment.ring.waitUntilAllUp();
-    await hintsDelivered(environment.ring, progress);
+    await environment.cluster.waitUntilAllUp();
+    await hintsDelivered(environment.cluster, progress);
     const known = await readAll(stores, emails, progress);
     const objections = { ...contradictions(acknowledged), ...finalViolations(acknowledged, known) };
     const attempts = acknowledged.length + unanswered;
@@ -92,6 +96,7 @@ export const assignmentsRace: Scenario = {
   },
 };
 
+/** Closes the existing storage nodes to new users, and adds this run's storage nodes. */
 async function addNodes(
   store: Store | undefined,
   { runName, capacity }: { runName: string; capacity: number },
@@ -173,8 +178,8 @@ function finalViolations(
 }
 
 /**
- * Counts nodes over capacity by users, not uids. After a key change, a user stays on the node with a second uid, even
- * if the node is full.
+ * Counts the storage nodes that have more users than their capacity. It counts users instead of uids, because a key
+ * change gives a user a second uid on the same node, even if that node is full.
  */
 function overfull(known: Awaited<ReturnType<typeof readAll>>, capacity: number): number {
   const nodes = [...known.values()].flatMap(([user]) => user?.node ?? []);

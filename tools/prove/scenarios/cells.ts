@@ -1,4 +1,7 @@
-/** Tests cells of the failure matrix, by running every operation in one region during one failure case. */
+/**
+ * Tests the failure matrix in `cases.ts` against running services. A case is a kind of region failure, and a cell is
+ * the result of one operation in one case.
+ */
 
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import { CASES, type Case, type CellResult, expectedResult, OPERATIONS, type OperationName } from '../cases.ts';
@@ -11,13 +14,13 @@ import { percentilesOf, percentilesText } from './percentiles.ts';
 
 const CONCURRENCY = 4;
 /**
- * A loaded host may return 503 for an operation that should succeed, so it is retried. Operations that must fail are
- * not.
+ * The maximum attempts for an operation that should be available, because a loaded host can cause a spurious 503. An
+ * operation that should return 503 is not retried.
  */
 const TRIES_MAX = 30;
-/** The availability threshold: a cell that needs more tries is slow. */
+/** A cell that needs more attempts than this is reported as slow. */
 const PROMPT_TRIES_MAX = 4;
-/** The pause before each try beyond that threshold. */
+/** The delay before each further attempt once a cell is slow. */
 const BACKOFF_MS = 1000;
 /** Threshold for the median latency of a 503. */
 const MEDIAN_LIMIT_MS = 2500;
@@ -34,7 +37,7 @@ export interface Cell {
   readonly wanted: CellResult;
   readonly got: RequestOutcome | `refused with errno ${number}`;
   readonly ms: number;
-  /** It needed too many tries, or one of them got no response. */
+  /** Whether the operation needed too many attempts, or an attempt got no response. */
   readonly isSlow: boolean;
 }
 
@@ -48,7 +51,7 @@ function caseNamed(name: string): Case {
 export interface PreparedCase {
   readonly name: string;
   readonly region: string;
-  readonly material: MatrixFixtures;
+  readonly fixtures: MatrixFixtures;
 }
 
 /** Creates the fixtures for each case through its region's services. Call it while the cluster is healthy. */
@@ -61,7 +64,7 @@ export async function prepareCases(
   for (const { name, region } of places) {
     progress(`accounts and tokens for "${name}" in ${region}`);
     const key = `${runName}-${region}-${name.replace(/\W+/g, '-')}`;
-    prepared.push({ name, region, material: await createMatrixFixtures(services, clientIn(services, region), key) });
+    prepared.push({ name, region, fixtures: await createMatrixFixtures(services, clientIn(services, region), key) });
   }
   return prepared;
 }
@@ -79,12 +82,12 @@ export async function tryCases(
 
 async function tryCase(
   { environment, progress }: ScenarioContext,
-  { region, name, material }: PreparedCase,
+  { region, name, fixtures }: PreparedCase,
 ): Promise<readonly Cell[]> {
   const services = await environment.services();
   const deps = {
     client: clientIn(services, region),
-    material,
+    fixtures,
     store: await environment.store(region),
     startStore: () => environment.startStore(region),
     beginChange: (account: { email: string; password: string }) => beginPasswordChange(services, region, account),
@@ -96,24 +99,26 @@ async function tryCase(
     const send = () => observeRequest(() => OPERATION_REQUESTS[operation.name](deps));
     let result = await send();
     let tries = 1;
-    let isSlow = result.ending === 'unreachable';
-    for (; tries < TRIES_MAX && isFailure(result.ending) && wanted !== 'unavailable'; tries += 1) {
+    let isSlow = result.outcome === 'unreachable';
+    for (; tries < TRIES_MAX && isFailure(result.outcome) && wanted !== 'unavailable'; tries += 1) {
       if (tries >= PROMPT_TRIES_MAX) await realClock.pause(BACKOFF_MS);
       result = await send();
-      isSlow ||= tries >= PROMPT_TRIES_MAX || result.ending === 'unreachable';
+      isSlow ||= tries >= PROMPT_TRIES_MAX || result.outcome === 'unreachable';
     }
     const { errno, ms } = result;
+    // An attempt that failed may still have been applied. The retry is then rejected with a known errno, which
+    // counts as success.
     const tookEffectBefore = tries > 1 && errno !== undefined && errno === REPEATED_ERRNOS[operation.name];
-    const ending = tookEffectBefore ? 'served' : result.ending;
-    const isExpected = ending !== 'refused' || errno === ERRNOS[operation.name];
-    const got = isExpected ? ending : (`refused with errno ${errno ?? 0}` as const);
+    const outcome = tookEffectBefore ? 'served' : result.outcome;
+    const isExpected = outcome !== 'refused' || errno === ERRNOS[operation.name];
+    const got = isExpected ? outcome : (`refused with errno ${errno ?? 0}` as const);
     cells.push({ case: name, region, operation: operation.name, wanted, got, ms: Math.round(ms), isSlow });
   });
   return cells;
 }
 
-function isFailure(ending: Cell['got']): boolean {
-  return ending === 'unavailable' || ending === 'unreachable';
+function isFailure(outcome: Cell['got']): boolean {
+  return outcome === 'unavailable' || outcome === 'unreachable';
 }
 
 /** A safety finding for each case and region, and performance findings for retries and for the latency of a 503. */

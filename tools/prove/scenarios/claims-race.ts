@@ -1,6 +1,6 @@
 /**
- * Scenario `claims.race`: sign-ups for the same emails race from both regions while nodes are killed. Some also race
- * with verification.
+ * Fault-injection scenario `claims.race`: both regions concurrently sign up the same email addresses while Cassandra
+ * nodes are killed. Some sign-ups also race with email verification. No address may end up with two accounts.
  */
 
 import { SESSION_IDLE_MS } from '../environment/environment.ts';
@@ -14,13 +14,13 @@ const CREATES = 100_000;
 const CONCURRENCY = 32;
 const SMALL_SCALE_CONCURRENCY = 1;
 const MINUTES_MAX = 120;
-/** Rows that one call of the janitor may write. */
+/** The batch size of the janitor, the store's periodic cleanup job. */
 const JANITOR_ROWS = 200;
 const COUNTED_SLICES = 64n;
 
 export const claimsRace: Scenario = {
   name: 'claims.race',
-  bar: 0,
+  maxRatio: 0,
   run: async (context) => {
     const { scale, runName, progress } = context;
     const wanted = scaled(CREATES, scale, { atLeast: 200 });
@@ -32,7 +32,7 @@ export const claimsRace: Scenario = {
         const races = await raceForClaims(testbed, {
           atOnce: scale < 1 ? SMALL_SCALE_CONCURRENCY : CONCURRENCY,
           name: runName,
-          goesOn: (attempted) => {
+          shouldContinue: (attempted) => {
             progress(`${attempted} of ${wanted} creates`);
             return (attempted < wanted || !killed()) && performance.now() < deadline;
           },
@@ -43,7 +43,7 @@ export const claimsRace: Scenario = {
       () => runJanitor(context),
     );
     const { history, kills, ...converged } = recorded;
-    const { findings, objections, shown } = findingsOf(history, {
+    const { findings, violations, violationDetails } = findingsOf(history, {
       'emails given to two accounts': ['duplicate-claim'],
       'accounts with no working password': ['nobody-can-log-in', 'mixed-password'],
       'accounts missing from the uid index after the janitor ran': ['claim-without-directory'],
@@ -57,21 +57,22 @@ export const claimsRace: Scenario = {
         ...progressFindings(history.operations),
         ...findings,
       ],
-      value: objections.length,
+      value: violations.length,
       unit: 'objections',
       limit: creates,
-      details: { counts: countsOf(history), kills, ...converged, objections: shown },
+      details: { counts: countsOf(history), kills, ...converged, objections: violationDetails },
     };
   },
 };
 
 /**
- * Runs the janitor over all accounts. Two extra calls cover the short pages caused by its random start and wraparound.
+ * Runs the janitor over all accounts. It starts at a random position and wraps around, so two extra batches make up for
+ * the partial ones.
  */
 async function runJanitor({ environment, progress }: ScenarioContext): Promise<void> {
   const [region] = environment.regions;
   const store = await environment.store(region);
-  const calls = Math.ceil((await countClaims(environment.operatorIn(region))) / JANITOR_ROWS) + 2;
+  const calls = Math.ceil((await countClaims(environment.operatorSession(region))) / JANITOR_ROWS) + 2;
   const options = {
     sessionIdleMs: SESSION_IDLE_MS,
     deadRowsRetentionMs: 0,

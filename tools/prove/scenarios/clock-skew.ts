@@ -1,4 +1,7 @@
-/** Scenario `clock.skew`: a later change must win over an earlier one whose writer's clock was ten minutes ahead. */
+/**
+ * Fault-injection scenario `clock.skew`: a writer whose clock is ten minutes ahead changes a row, and then a writer
+ * with a correct clock changes it again. The second change must win.
+ */
 
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import type { AccountStore } from '../../../app/storage/ports.ts';
@@ -24,7 +27,7 @@ const CONCURRENCY = 4;
 /** Time allowed for replication. A write in the other region before that would be concurrent instead of later. */
 const REPLICATED_MS = 1000;
 
-/** The skewed writer and the later writer, in the same region or in different ones. */
+/** The two writers and the account that they change. The writers may be in the same region or in different regions. */
 interface Writers {
   readonly ahead: SimulatedUser & { readonly store: AccountStore };
   readonly later: SimulatedUser & { readonly store: AccountStore };
@@ -32,7 +35,7 @@ interface Writers {
   readonly random: Random;
 }
 
-/** Resolves to whether the later change won. */
+/** Performs both changes, and resolves to whether the later change won. */
 type Change = (writers: Writers) => Promise<boolean>;
 
 const CHANGES: Readonly<Record<string, Change>> = {
@@ -67,10 +70,10 @@ const CHANGES: Readonly<Record<string, Change>> = {
     await setPassword(ahead, account);
     const seen = await later.store.confirmedAccount(account, later.requester);
     if (seen === undefined) return false;
-    const { mark, ...password } = newPassword({ uid: account.uid, generation: seen.generation + 1 }, random);
+    const { fingerprint, ...password } = newPassword({ uid: account.uid, generation: seen.generation + 1 }, random);
     const set = await later.store.setPassword(account, { seenGeneration: seen.generation, password, events: [] });
     const now = await later.store.confirmedAccount(account, later.requester);
-    return set === 'set' && now?.generation === mark.generation && now.authSalt === password.authSalt;
+    return set === 'set' && now?.generation === fingerprint.generation && now.authSalt === password.authSalt;
   },
   'an account that was deleted later, and made anew': async ({ ahead, later, account }) => {
     await setPassword(ahead, account);
@@ -102,14 +105,14 @@ const CHANGES: Readonly<Record<string, Change>> = {
     const now = Date.now();
     await later.store.changeLimit(key, { now, change: () => recordAt(now, 2) });
     const left = await later.store.changeLimit(key, { now, change: (record) => record });
-    // Counters are per region.
+    // Rate limit counters are per region, so this check does not wait for replication.
     return left?.hits === 2;
   },
 };
 
 export const clockSkew: Scenario = {
   name: 'clock.skew',
-  bar: 0,
+  maxRatio: 0,
   run: async ({ environment, scale, seed, runName, progress }) => {
     const rounds = scaled(ROUNDS, scale, { atLeast: 4 });
     const random = createRandom(seed);

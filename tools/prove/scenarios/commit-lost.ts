@@ -1,6 +1,7 @@
 /**
- * Scenario `commit.lost`: an LWT whose Paxos commit reached only the local region must still hold in the other region,
- * and the daily Paxos repair must replicate it.
+ * Fault-injection scenario `commit.lost`: a network partition stops the Paxos commit of a sign-up from reaching the
+ * other region. That region must still treat the email address as taken, and the daily Paxos repair must replicate the
+ * row.
  */
 
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
@@ -15,19 +16,23 @@ import { createRecorder } from '../workload/recorder.ts';
 import { realClock } from '../workload/testbed.ts';
 import { withRetries } from '../workload/with-retries.ts';
 
-/** Target number of claims with a lost commit. */
+/** The number of lost commits to provoke at full scale. */
 const WANTED = 20;
 const CUTS_MAX = 30;
 /** Enough concurrent sign-ups that a partition catches some between accept and commit. */
 const CONCURRENCY = 48;
 const BEFORE_CUT_MS = 1000;
-/** Longer than the internode message timeout, so that messages which TCP retransmits after the heal are dropped. */
+/**
+ * The duration of each partition. It exceeds the internode message timeout, so Cassandra drops the messages that TCP
+ * retransmits afterwards.
+ */
 const CUT_MS = 4000;
-/** Time for TCP to retransmit. */
+/** The wait after a partition, which gives TCP time to retransmit. */
 const HEALED_MS = 5000;
 const RECLAIM_CONCURRENCY = 4;
 const TRIES_MAX = 20;
 
+/** An account's ownership of an email address, which a sign-up writes with an LWT. */
 interface Claim {
   readonly email: string;
   readonly uid: string;
@@ -37,21 +42,24 @@ type SignUp = (region: string, email: string) => Promise<Claim & { readonly outc
 
 export const commitLost: Scenario = {
   name: 'commit.lost',
-  bar: 0,
+  maxRatio: 0,
   isLong: true,
   run: async (context) => {
     const { environment, scale, progress } = context;
-    const { ring, regions } = environment;
+    const { cluster, regions } = environment;
     const signUp = await signUpOf(context);
     const wanted = scaled(WANTED, scale, { atLeast: 4 });
     const uncommitted: Claim[] = [];
     let cuts = 0;
     try {
-      // Disable hints and automatic Paxos repair. They would deliver the commits first, but neither covers every
-      // outage.
-      for (const node of ring.nodes) await Promise.all([disableHints(node), setPaxosAutoRepair(node, false)]);
+      // Disable hints and automatic Paxos repair, which would deliver the commits before the daily repair does.
+      // Production cannot rely on either in every outage.
+      for (const node of cluster.nodes) await Promise.all([disableHints(node), setPaxosAutoRepair(node, false)]);
       const ofOneRegion = (claims: readonly Claim[]) =>
-        heldByFewer(claims, { than: 1, of: ring.nodes.filter(({ dataCentre }) => dataCentre === regions[1]) });
+        heldByFewer(claims, {
+          minReplicas: 1,
+          nodes: cluster.nodes.filter(({ dataCentre }) => dataCentre === regions[1]),
+        });
       for (; uncommitted.length < wanted && cuts < CUTS_MAX; cuts += 1) {
         uncommitted.push(...(await ofOneRegion(await signUpDuringPartition(context, { signUp, cut: cuts }))));
         progress(`${uncommitted.length} of ${wanted} claims have lost their commit`);
@@ -60,8 +68,8 @@ export const commitLost: Scenario = {
       const claimedAgain = await ofOneRegion(uncommitted.filter((_, at) => at % 2 === 0));
       const givenTwice = await countDuplicateClaims(claimedAgain, { signUp, environment });
       const before = await ofOneRegion(uncommitted.filter((_, at) => at % 2 === 1));
-      for (const node of ring.nodes) await runDailyPaxosRepair(node);
-      const after = await heldByFewer(before, { than: ring.nodes.length / 2 + 1, of: ring.nodes });
+      for (const node of cluster.nodes) await runDailyPaxosRepair(node);
+      const after = await heldByFewer(before, { minReplicas: cluster.nodes.length / 2 + 1, nodes: cluster.nodes });
       return {
         tried: `${cuts} partitions during sign-ups in ${regions[0]}, without hints: ${uncommitted.length} acknowledged accounts were in no SSTable of ${regions[1]}`,
         ...resultFromFindings([
@@ -81,7 +89,7 @@ export const commitLost: Scenario = {
         details: { cuts, left: after },
       };
     } finally {
-      await Promise.all(ring.nodes.flatMap((node) => [enableHints(node), setPaxosAutoRepair(node, true)]));
+      await Promise.all(cluster.nodes.flatMap((node) => [enableHints(node), setPaxosAutoRepair(node, true)]));
     }
   },
 };
@@ -99,7 +107,7 @@ async function signUpOf({ environment, seed, runName }: ScenarioContext): Promis
 
 /** @returns the claims acknowledged around the start of the partition. */
 async function signUpDuringPartition(
-  { environment: { ring, regions }, runName }: ScenarioContext,
+  { environment: { cluster, regions }, runName }: ScenarioContext,
   { signUp, cut }: { readonly signUp: SignUp; readonly cut: number },
 ): Promise<readonly Claim[]> {
   let isRunning = true;
@@ -116,24 +124,27 @@ async function signUpDuringPartition(
   // Defer client errors until the partition has healed.
   const ended = clients.catch(() => undefined);
   await realClock.pause(BEFORE_CUT_MS);
-  await ring.cut(...regions).finally(() => {
+  await cluster.cut(...regions).finally(() => {
     isRunning = false;
   });
   await Promise.all([ended, realClock.pause(CUT_MS)]);
-  await ring.heal(...regions);
+  await cluster.heal(...regions);
   await realClock.pause(HEALED_MS);
-  await ring.waitUntilAllUp();
+  await cluster.waitUntilAllUp();
   return (await clients).flat();
 }
 
-/** Inspects SSTables directly, because a CQL read would trigger read repair. */
+/**
+ * Returns the claims that fewer than `minReplicas` of the nodes store. It inspects SSTables, because a CQL read would
+ * trigger read repair.
+ */
 async function heldByFewer(
   claims: readonly Claim[],
-  { than, of }: { readonly than: number; readonly of: readonly TestNode[] },
+  { minReplicas, nodes }: { readonly minReplicas: number; readonly nodes: readonly TestNode[] },
 ): Promise<readonly Claim[]> {
   const emails = claims.map(({ email }) => email);
-  const held = await Promise.all(of.map((node) => accountsOn(node, emails)));
-  return claims.filter(({ email }) => held.filter((own) => own.includes(email)).length < than);
+  const held = await Promise.all(nodes.map((node) => accountsOn(node, emails)));
+  return claims.filter(({ email }) => held.filter((own) => own.includes(email)).length < minReplicas);
 }
 
 /** Claims each email again in the second region. @returns how many were not rejected, or now have another account. */

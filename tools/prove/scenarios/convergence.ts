@@ -1,4 +1,7 @@
-/** Measures how long after a partition each region takes to receive the other's writes. */
+/**
+ * Measures how long each region takes to receive the other region's writes after a fault-injection scenario heals a
+ * partition.
+ */
 
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import type { Operator } from '../environment/operator.ts';
@@ -14,10 +17,12 @@ export const CONVERGENCE_TIMEOUT_MS = 120_000;
 
 interface PartitionActivity {
   readonly load: Load;
+  /** The results of the operations that the scenario tested during the partition. */
   readonly cells: readonly Cell[];
+  /** The accounts and tokens that those operations used. */
   readonly prepared: readonly PreparedCase[];
   /** The interval of the partition. */
-  readonly within: { readonly from: number; readonly to: number };
+  readonly faultInterval: { readonly from: number; readonly to: number };
 }
 
 /** A row written in one region that must eventually reach the other. */
@@ -32,8 +37,10 @@ const FIND_SESSION = 'SELECT dead_at FROM picl.sessions WHERE stored_id = ?';
 const FIND_TOKEN = 'SELECT dead_at FROM picl.one_time_tokens WHERE stored_id = ?';
 const FIND_CLAIM = 'SELECT uid FROM picl_claims.accounts WHERE normalized_email = ?';
 
-/** Lists the writes that a region acknowledged during the partition, from the background load and the matrix cells. */
-function storedIn(region: string, { load, cells, prepared, within }: PartitionActivity): readonly Stored[] {
+/**
+ * Lists the writes that a region acknowledged during the partition, from the background load and the tested operations.
+ */
+function storedIn(region: string, { load, cells, prepared, faultInterval }: PartitionActivity): readonly Stored[] {
   const served = (operation: Cell['operation']) =>
     prepared.filter((one) =>
       cells.some(
@@ -45,20 +52,22 @@ function storedIn(region: string, { load, cells, prepared, within }: PartitionAc
           cell.region === one.region,
       ),
     );
-  const opened = load.opened.filter((one) => one.region === region && one.at >= within.from && one.at < within.to);
+  const createdSessions = load.createdSessions.filter(
+    (one) => one.region === region && one.at >= faultInterval.from && one.at < faultInterval.to,
+  );
   return [
-    ...opened.map(({ storedId: key }) => ({ cql: FIND_SESSION, key, isDead: false })),
-    ...served('sign out').map(({ material: { spareToken } }) => ({
+    ...createdSessions.map(({ storedId: key }) => ({ cql: FIND_SESSION, key, isDead: false })),
+    ...served('sign out').map(({ fixtures: { spareToken } }) => ({
       cql: FIND_SESSION,
       key: storedIdOf('sessionToken', spareToken),
       isDead: true,
     })),
-    ...served('fetch keys, once').map(({ material: { keyFetchToken } }) => ({
+    ...served('fetch keys, once').map(({ fixtures: { keyFetchToken } }) => ({
       cql: FIND_TOKEN,
       key: storedIdOf('keyFetchToken', keyFetchToken),
       isDead: true,
     })),
-    ...served('sign up').map(({ material }) => ({ cql: FIND_CLAIM, key: newEmail(material), isDead: false })),
+    ...served('sign up').map(({ fixtures }) => ({ cql: FIND_CLAIM, key: newEmail(fixtures), isDead: false })),
   ];
 }
 
@@ -72,7 +81,9 @@ export async function converged(
     environment.regions.map(async (from, index) => {
       const to = environment.regions[1 - index] ?? '';
       const stored = storedIn(from, activity);
-      const { ms, missing } = await untilStored(environment.operatorIn(to), stored, { msMax: CONVERGENCE_TIMEOUT_MS });
+      const { ms, missing } = await untilStored(environment.operatorSession(to), stored, {
+        timeoutMs: CONVERGENCE_TIMEOUT_MS,
+      });
       const found = `${missing} missing of ${stored.length} rows, after ${Math.round(ms)} ms`;
       return {
         ms,
@@ -86,11 +97,14 @@ export async function converged(
   };
 }
 
-/** @returns the elapsed ms, and the number of rows still missing after `msMax`. */
+/**
+ * Polls until all rows are readable or the timeout expires.
+ * @returns the elapsed ms, and the number of rows still missing.
+ */
 async function untilStored(
   reader: Pick<Operator, 'execute'>,
   stored: readonly Stored[],
-  { msMax }: { msMax: number },
+  { timeoutMs }: { timeoutMs: number },
 ): Promise<{ ms: number; missing: number }> {
   const startedAt = realClock.now();
   const ms = () => realClock.now() - startedAt;
@@ -101,7 +115,7 @@ async function untilStored(
       const [row] = await reader.execute(one.cql, [one.key]);
       if (row === undefined || (one.isDead && Number(row['dead_at'] ?? 0) === 0)) left.push(one);
     });
-    if (left.length === 0 || ms() > msMax) return { ms: ms(), missing: left.length };
+    if (left.length === 0 || ms() > timeoutMs) return { ms: ms(), missing: left.length };
     open = left;
     await realClock.pause(BETWEEN_ROUNDS_MS);
   }

@@ -1,6 +1,9 @@
 /**
- * Scenario `cut`: partitions the regions for minutes under load and then heals them, with and without a witness and a
- * fence.
+ * Fault-injection scenario `cut`: partitions the two regions for minutes under load, and then heals the partition. Each
+ * operation must behave as its cell in the failure matrix (`cases.ts`) specifies.
+ *
+ * The partition is tested without and with a witness (a tie-breaking Cassandra node in a third region). Each time, it
+ * is tested before and after the second region is fenced (declared lost by an operator).
  */
 
 import { untilUnreachable } from '../cluster/management.ts';
@@ -18,12 +21,13 @@ const WARMUP_MS = 5000;
 const RESPONSE_LIMIT_MS = 5000;
 /** Time for the fence to replicate to the fenced region and be read by its services. */
 const FENCE_READ_MS = 5000;
+/** The name of the matrix case with neither a witness nor a fence. */
 const WITHOUT_WITNESS = 'cut';
 
 export const cut: Scenario = {
   name: 'cut',
-  bar: 1,
-  barKind: 'performance',
+  maxRatio: 1,
+  thresholdKind: 'performance',
   run: async (context) => {
     const { environment, runName } = context;
     const { regions, witness } = environment;
@@ -33,13 +37,13 @@ export const cut: Scenario = {
     const before = summarizeLoad(load, { from: 0, to: realClock.now() });
 
     const alone = await runPartition(context, load, { unfenced: WITHOUT_WITNESS, fenced: 'cut, fenced' });
-    await environment.fence('unfence');
+    await environment.runRegionCommand('unfence');
     await witness.join();
     const prepared = await prepareCases(context, [{ name: 'itself fenced', region: other }]);
     const witnessed = await runPartition(context, load, { unfenced: 'cut, witness', fenced: 'cut, witness, fenced' });
     await realClock.pause(FENCE_READ_MS);
     const ownFence = await tryCases(context, prepared, 'itself fenced');
-    await environment.fence('unfence');
+    await environment.runRegionCommand('unfence');
     await load.stop();
     const cells = [...alone.cells, ...witnessed.cells, ...ownFence];
     return {
@@ -61,40 +65,43 @@ interface PartitionResult {
   readonly convergedSeconds: number;
 }
 
-/** Partitions the regions and tests both, then fences the second and tests the first, then heals the partition. */
+/**
+ * Partitions the regions and tests the case named `unfenced` in both. Then fences the second region, tests the case
+ * named `fenced` in the first, and heals the partition.
+ */
 async function runPartition(
   context: ScenarioContext,
   load: Load,
   { unfenced, fenced }: { readonly unfenced: string; readonly fenced: string },
 ): Promise<PartitionResult> {
   const { environment, scale } = context;
-  const { ring, regions } = environment;
+  const { cluster, regions } = environment;
   const [one, other] = regions;
   const prepared = await prepareCases(context, [
     ...regions.map((region) => ({ name: unfenced, region })),
     { name: fenced, region: one },
   ]);
   const from = realClock.now();
-  await ring.cut(one, other);
+  await cluster.cut(one, other);
   const earlyFindings = await checkEarlyLatency(context, unfenced);
   if (unfenced === WITHOUT_WITNESS) await waitForDetection(context);
   const cells = [...(await tryCases(context, prepared, unfenced))];
-  await environment.fence('fence');
+  await environment.runRegionCommand('fence');
   cells.push(...(await tryCases(context, prepared, fenced)));
   const healAt = from + 1000 * scaled(CUT_SECONDS, scale, { atLeast: 1 });
   await realClock.pause(Math.max(0, healAt - realClock.now()));
-  const within = { from, to: realClock.now() };
-  await ring.heal(one, other);
-  const after = await converged(context, { load, cells, prepared, within });
-  await ring.waitUntilAllUp();
+  const faultInterval = { from, to: realClock.now() };
+  await cluster.heal(one, other);
+  const after = await converged(context, { load, cells, prepared, faultInterval });
+  await cluster.waitUntilAllUp();
   return {
     cells,
     findings: [
       ...earlyFindings,
-      ...regions.flatMap((region) => loadFindings(load, within, { region, when: unfenced })),
+      ...regions.flatMap((region) => loadFindings(load, faultInterval, { region, when: unfenced })),
       ...after.findings,
     ],
-    seconds: Math.round((within.to - within.from) / 1000),
+    seconds: Math.round((faultInterval.to - faultInterval.from) / 1000),
     convergedSeconds: after.seconds,
   };
 }
@@ -112,18 +119,21 @@ async function checkEarlyLatency({ environment, runName }: ScenarioContext, when
       ),
     ),
   );
-  return results.map(({ ending, ms }, index) => ({
+  return results.map(({ outcome, ms }, index) => ({
     kind: 'performance',
     what: `${environment.regions[index]} responds promptly to a cross-region request in the first seconds of "${when}"`,
-    found: `${ending} in ${Math.round(ms)} ms`,
-    holds: ms <= RESPONSE_LIMIT_MS && ending !== 'unreachable',
+    found: `${outcome} in ${Math.round(ms)} ms`,
+    holds: ms <= RESPONSE_LIMIT_MS && outcome !== 'unreachable',
   }));
 }
 
-/** Waits until each node sees the other region as down. With a witness that never happens, because it relays gossip. */
-async function waitForDetection({ environment: { ring, regions }, progress }: ScenarioContext): Promise<void> {
+/**
+ * Waits until each node sees the other region as down. Do not call it with a witness, which relays gossip between the
+ * regions.
+ */
+async function waitForDetection({ environment: { cluster, regions }, progress }: ScenarioContext): Promise<void> {
   progress('waiting for Cassandra to detect the partition');
-  const nodesOf = (region: string) => ring.nodes.filter(({ dataCentre }) => dataCentre === region);
+  const nodesOf = (region: string) => cluster.nodes.filter(({ dataCentre }) => dataCentre === region);
   const [one, other] = regions.map(nodesOf);
   await Promise.all([
     untilUnreachable(one ?? [], { by: other ?? [] }),

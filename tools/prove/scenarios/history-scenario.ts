@@ -1,4 +1,7 @@
-/** Helpers for scenarios that record a history while nodes are killed, and then check it. */
+/**
+ * Helpers for fault-injection scenarios that record a history of store operations while Cassandra nodes are killed, and
+ * then check it for consistency.
+ */
 
 import { hintsDelivered } from '../environment/environment.ts';
 import { checkHistory } from '../history/check.ts';
@@ -15,17 +18,24 @@ import type { Testbed } from '../workload/testbed.ts';
 const KILLS_MIN = 1;
 const READ_CONCURRENCY = 64;
 const CONVERGENCE_TIMEOUT_MS = 120_000;
-/** Far above any observed replication lag, because a node that was down receives its writes late. */
+/**
+ * The replication lag that the checker tolerates. It is far above the normal lag, because a node that was down receives
+ * its writes late.
+ */
 const LAG_MS_MAX = 30_000;
 const VIOLATIONS_SHOWN = 50;
 /** Maximum recent operations reported for a violation's subject. */
 const CONTEXT_OPERATIONS_MAX = 200;
-/** Low, because two of six nodes are down most of the time and their in-flight requests fail. */
+/**
+ * The minimum share of operations that must get a response. It is low, because two of six nodes are down most of the
+ * time and their in-flight requests fail.
+ */
 const ANSWERED_SHARE_MIN = 0.5;
 
 interface RecordedRun {
   readonly history: History;
   readonly kills: number;
+  /** The number of accounts and tokens on which the regions disagreed at the first read after the workload. */
   readonly differedAtFirst: number;
   readonly convergedMs: number;
 }
@@ -33,7 +43,7 @@ interface RecordedRun {
 /**
  * Runs a workload while nodes are killed in both regions, waits for recovery and hint delivery, and reads the final
  * state.
- * @param work must continue until its `killed` argument returns true.
+ * @param work must continue until the callback that it receives returns true.
  */
 export async function runWhileKilling(
   { environment, seed, progress }: ScenarioContext,
@@ -46,13 +56,13 @@ export async function runWhileKilling(
     progress('waiting for the last nodes to recover');
     return killing.stop();
   });
-  await environment.ring.waitUntilAllUp();
-  await hintsDelivered(environment.ring, progress);
+  await environment.cluster.waitUntilAllUp();
+  await hintsDelivered(environment.cluster, progress);
   await janitor();
   const { final, ...converged } = await readConvergedState(testbed, {
     operations,
     atOnce: READ_CONCURRENCY,
-    msMax: CONVERGENCE_TIMEOUT_MS,
+    timeoutMs: CONVERGENCE_TIMEOUT_MS,
     onProgress: (read, all) => progress(`${read} of ${all} accounts and tokens read at the end`),
   });
   const history = { operations, final, lagMsMax: LAG_MS_MAX };
@@ -63,11 +73,11 @@ export async function runWhileKilling(
 export function findingsOf(
   history: History,
   guarantees: Readonly<Record<string, readonly Rule[]>>,
-): { findings: readonly Finding[]; objections: readonly Violation[]; shown: unknown } {
-  const objections = checkHistory(history);
+): { findings: readonly Finding[]; violations: readonly Violation[]; violationDetails: unknown } {
+  const violations = checkHistory(history);
   const byId = new Map(history.operations.map((one) => [one.id, one]));
   const finding = (what: string, isBroken: (rule: Rule) => boolean): Finding => {
-    const broken = objections.filter(({ rule }) => isBroken(rule));
+    const broken = violations.filter(({ rule }) => isBroken(rule));
     const [first] = broken;
     const { kind, holds, found } = expectZero(what, broken.length);
     return {
@@ -83,8 +93,8 @@ export function findingsOf(
       ...Object.entries(guarantees).map(([what, rules]) => finding(what, (rule) => rules.includes(rule))),
       finding('other consistency violations', (rule) => !named.includes(rule)),
     ],
-    objections,
-    shown: objections.slice(0, VIOLATIONS_SHOWN).map(({ operations, ...violation }) => ({
+    violations,
+    violationDetails: violations.slice(0, VIOLATIONS_SHOWN).map(({ operations, ...violation }) => ({
       ...violation,
       operations: operations.map((id) => byId.get(id) ?? id),
       story: history.operations.filter((one) => subjectOf(one) === violation.subject).slice(-CONTEXT_OPERATIONS_MAX),

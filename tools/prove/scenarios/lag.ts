@@ -28,7 +28,10 @@ export async function sessionLag({
   return msUntil(async () => (await reader.execute(FIND_SESSION, [session.storedId])).length > 0, realClock);
 }
 
-/** Polls until the condition is true. @throws Error on timeout. */
+/**
+ * Polls until the condition is true, and returns the ms until the successful poll began.
+ * @throws Error on timeout.
+ */
 export async function msUntil(isTrue: () => Promise<boolean>, { now, pause }: Clock): Promise<number> {
   const from = now();
   for (;;) {

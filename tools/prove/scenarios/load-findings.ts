@@ -1,9 +1,15 @@
-/** Findings about the background load that clients of one region generate during a fault. */
+/**
+ * Evaluates the background requests that one region's clients sent during an injected fault. Each finding in the report
+ * has a description (`what`), an observed value (`found`) and a pass flag (`holds`).
+ */
 
 import type { Finding } from '../scenario.ts';
 import { FAILED_SHARE_MAX, type Load, summarizeLoad } from '../services/load.ts';
 
-/** Always tolerated, because in a small sample a single failure exceeds the allowed rate. */
+/**
+ * The number of failed requests that is always tolerated. In a small sample, a single failure would exceed the allowed
+ * rate.
+ */
 const FAILED_MAX = 3;
 
 interface Interval {
@@ -18,11 +24,14 @@ interface Subject {
   readonly when: string;
 }
 
-/** The load uses only valid credentials, so a request may time out but must never be rejected. */
-export function loadSafety({ answers }: Pick<Load, 'answers'>, time: Interval, { region, when }: Subject): Finding {
-  const own = answers.filter(({ home, askedAt }) => home === region && askedAt >= time.from && askedAt < time.to);
-  const served = own.filter(({ ending }) => ending === 'served').length;
-  const rejected = own.filter(({ ending }) => ending === 'refused').length;
+/**
+ * Checks that some requests succeeded and none was rejected. The load uses only valid credentials, so a request may
+ * time out but must never be rejected.
+ */
+export function loadSafety({ results }: Pick<Load, 'results'>, time: Interval, { region, when }: Subject): Finding {
+  const own = results.filter(({ home, sentAt }) => home === region && sentAt >= time.from && sentAt < time.to);
+  const served = own.filter(({ outcome }) => outcome === 'served').length;
+  const rejected = own.filter(({ outcome }) => outcome === 'refused').length;
   return {
     kind: 'safety',
     what: `valid requests of clients of ${region} during "${when}"`,
@@ -31,10 +40,10 @@ export function loadSafety({ answers }: Pick<Load, 'answers'>, time: Interval, {
   };
 }
 
-/** `loadSafety`, and the threshold for the share of failed requests. */
+/** Checks that no request was rejected, and that the share of failed requests is within the threshold. */
 export function loadFindings(load: Load, time: Interval, { region, when }: Subject): readonly Finding[] {
   const { asked, failed, endings, msMax } = summarizeLoad(load, time, region);
-  const list = Object.entries(endings).map(([ending, count]) => `${count} ${ending}`);
+  const list = Object.entries(endings).map(([outcome, count]) => `${count} ${outcome}`);
   return [
     loadSafety(load, time, { region, when }),
     {

@@ -1,6 +1,6 @@
 /**
- * Scenario `region.anew`: a region loses all its volumes, is removed from the cluster, and is rebuilt with the same
- * addresses.
+ * Fault-injection scenario `region.anew`: a region loses all its Cassandra volumes. It is fenced (declared lost),
+ * removed from the cluster, and rebuilt with the same IP addresses.
  */
 
 import { untilUnreachable } from '../cluster/management.ts';
@@ -12,30 +12,30 @@ import { createUnreadAccounts } from './topology-change.ts';
 
 export const regionRebuild: Scenario = {
   name: 'region.anew',
-  bar: 0,
+  maxRatio: 0,
   isLong: true,
   run: async (context) => {
     const { environment, runName } = context;
-    const { ring } = environment;
+    const { cluster } = environment;
     const [survivor, region] = environment.regions;
-    const lost = ring.nodes.filter(({ dataCentre }) => dataCentre === region);
+    const lost = cluster.nodes.filter(({ dataCentre }) => dataCentre === region);
     const services = await environment.services();
     const replicasOn = await createUnreadAccounts(context);
-    await Promise.all([services.kill(region), ...lost.map(ring.erase)]);
-    await untilUnreachable(lost, { by: ring.nodes.filter((node) => !lost.includes(node)) });
-    await environment.fence('fence');
+    await Promise.all([services.kill(region), ...lost.map(cluster.erase)]);
+    await untilUnreachable(lost, { by: cluster.nodes.filter((node) => !lost.includes(node)) });
+    await environment.runRegionCommand('fence');
     const removed = await runOperatorCommand(context, `ring remove --region ${region} --yes`);
     const account = { email: `${runName}@example.org`, password: PASSWORD, preVerified: true };
     const signUp = await observeRequest(() => retryAccountRequest(clientIn(services, survivor), account));
     const added = await runOperatorCommand(context, 'ring add --yes');
     const replicas = await replicasOn(lost);
-    await environment.fence('unfence');
+    await environment.runRegionCommand('unfence');
     await services.startMissing();
     const signIn = await observeRequest(() => retryRequest(() => clientIn(services, region).login(account)));
     const findings = [
       replicas,
-      expectZero('failed sign-ups in the surviving region', Number(signUp.ending !== 'served')),
-      expectZero('failed sign-ins to that account in the rebuilt region', Number(signIn.ending !== 'served')),
+      expectZero('failed sign-ups in the surviving region', Number(signUp.outcome !== 'served')),
+      expectZero('failed sign-ins to that account in the rebuilt region', Number(signIn.outcome !== 'served')),
     ];
     return {
       tried: `${region} erased, removed in ${removed} s, and rebuilt in ${added} s`,

@@ -1,6 +1,11 @@
 /**
- * Scenario `region.lost`: kills a whole region. Its users fail over to the other region, with and without a fence and a
- * witness.
+ * Fault-injection scenario `region.lost`: kills all Cassandra nodes and services of the second region under load. Its
+ * clients must fail over to the surviving region.
+ *
+ * The scenario tests four cases of the failure matrix in `cases.ts`, where a cell is the result of one operation in one
+ * case. The cases combine two options:
+ * - A witness, a Cassandra node in a third region, preserves the global quorum. Without it, sign-ups get a 503.
+ * - A fence is an operator's declaration that the region is lost. Without it, unknown tokens get a 503.
  */
 
 import { untilUnreachable } from '../cluster/management.ts';
@@ -12,73 +17,75 @@ import { converged } from './convergence.ts';
 import { loadSafety } from './load-findings.ts';
 
 const WARMUP_MS = 5000;
-/** Each client of the lost region sees at least one failure before it fails over. */
+/** The maximum share of requests that may fail. It is above zero because a client fails over only after an error. */
 const FAILED_SHARE_MAX = 0.05;
 const FAILOVER_LIMIT_MS = 5000;
 
 export const regionLost: Scenario = {
   name: 'region.lost',
-  bar: 1,
-  barKind: 'performance',
+  maxRatio: 1,
+  thresholdKind: 'performance',
   run: async (context) => {
     const { environment, runName, progress } = context;
-    const { ring, regions, witness } = environment;
-    const [survivor, lost] = regions;
+    const { cluster, regions, witness } = environment;
+    const [survivor, lostRegion] = regions;
     const services = await environment.services();
     await witness.join();
+    // These are names of matrix cases. For example, 'lost, witness' means that the region is lost and a witness is
+    // up.
     const cases = ['lost, witness', 'lost', 'lost, fenced', 'lost, witness, fenced'];
     const prepared = await prepareCases(
       context,
       cases.map((name) => ({ name, region: survivor })),
     );
-    const load = await startLoad(services, { regions, name: runName, elsewhere: () => survivor });
+    const load = await startLoad(services, { regions, name: runName, failoverRegion: () => survivor });
     await realClock.pause(scaled(WARMUP_MS, context.scale, { atLeast: 1000 }));
 
-    const nodes = ring.nodes.filter(({ dataCentre }) => dataCentre === lost);
+    const nodes = cluster.nodes.filter(({ dataCentre }) => dataCentre === lostRegion);
     const lostAt = realClock.now();
-    await Promise.all([...nodes.map((node) => ring.kill(node)), services.kill(lost)]);
+    await Promise.all([...nodes.map((node) => cluster.kill(node)), services.kill(lostRegion)]);
     progress('waiting for Cassandra to detect the loss');
-    await untilUnreachable(nodes, { by: ring.nodes.filter(({ dataCentre }) => dataCentre === survivor) });
+    await untilUnreachable(nodes, { by: cluster.nodes.filter(({ dataCentre }) => dataCentre === survivor) });
     const cells: Cell[] = [];
     const tryAll = async (name: string) => cells.push(...(await tryCases(context, prepared, name)));
     await tryAll('lost, witness');
     await witness.leave();
     await tryAll('lost');
     const fencedAt = realClock.now();
-    await environment.fence('fence');
+    await environment.runRegionCommand('fence');
     await tryAll('lost, fenced');
     await witness.join();
     await tryAll('lost, witness, fenced');
-    const within = { from: lostAt, to: realClock.now() };
+    const faultInterval = { from: lostAt, to: realClock.now() };
 
-    progress(`restarting ${lost}`);
-    await Promise.all(nodes.map((node) => ring.start(node)));
-    await ring.waitUntilAllUp();
-    const after = await converged(context, { load, cells, prepared, within });
-    await environment.fence('unfence');
+    progress(`restarting ${lostRegion}`);
+    await Promise.all(nodes.map((node) => cluster.start(node)));
+    await cluster.waitUntilAllUp();
+    const after = await converged(context, { load, cells, prepared, faultInterval });
+    await environment.runRegionCommand('unfence');
     await load.stop();
-    const all = summarizeLoad(load, within);
-    const firstGood = firstGoodAfter(load, { lost, lostAt });
+    const all = summarizeLoad(load, faultInterval);
+    const firstGood = firstGoodAfter(load, { lostRegion, lostAt });
     return {
-      tried: `all Cassandra nodes and services of ${lost} killed under load; its clients fail over to ${survivor} after their first error: ${cells.length} matrix cells`,
+      tried: `all Cassandra nodes and services of ${lostRegion} killed under load; its clients fail over to ${survivor} after their first error: ${cells.length} matrix cells`,
       findings: [
         ...cellFindings(cells),
-        ...regions.map((region) => loadSafety(load, within, { region, when: 'region lost' })),
+        ...regions.map((region) => loadSafety(load, faultInterval, { region, when: 'region lost' })),
         {
           kind: 'performance',
-          what: `first successful response to a client of ${lost}`,
+          what: `first successful response to a client of ${lostRegion}`,
           found: `${Math.round(firstGood)} ms after the kill`,
           holds: firstGood <= FAILOVER_LIMIT_MS,
         },
         {
           kind: 'performance',
           what: `clients of ${survivor}, before the fence and after`,
-          ...served(load, { home: survivor, fencedAt, ...within }),
+          ...served(load, { home: survivor, fencedAt, ...faultInterval }),
         },
         {
           kind: 'performance',
-          what: `clients of ${lost}, before the fence and after`,
-          ...served(load, { home: lost, fencedAt, ...within }),
+          what: `clients of ${lostRegion}, before the fence and after`,
+          ...served(load, { home: lostRegion, fencedAt, ...faultInterval }),
         },
         ...after.findings,
       ],
@@ -90,11 +97,18 @@ export const regionLost: Scenario = {
   },
 };
 
-function firstGoodAfter({ answers }: Load, { lost, lostAt }: { lost: string; lostAt: number }): number {
-  const good = answers.filter(({ home, ending, askedAt }) => home === lost && ending === 'served' && askedAt > lostAt);
-  return Math.min(...good.map(({ askedAt, ms }) => askedAt + ms - lostAt));
+/** Returns the ms from the loss of a region until one of its clients first got a successful response. */
+function firstGoodAfter({ results }: Load, { lostRegion, lostAt }: { lostRegion: string; lostAt: number }): number {
+  const good = results.filter(
+    ({ home, outcome, sentAt }) => home === lostRegion && outcome === 'served' && sentAt > lostAt,
+  );
+  return Math.min(...good.map(({ sentAt, ms }) => sentAt + ms - lostAt));
 }
 
+/**
+ * Checks the failure rate of the clients from one home region, before and after the fence. Returns the observed
+ * counts (`found`) and whether the check passed (`holds`).
+ */
 function served(
   load: Load,
   { home, from, to, fencedAt }: { home: string; from: number; to: number; fencedAt: number },
@@ -104,7 +118,7 @@ function served(
     summarizeLoad(load, { from: fencedAt, to }, home),
   ];
   const text = ({ asked, failed, endings }: LoadSummary) =>
-    [`${failed} of ${asked} failed`, ...Object.entries(endings).map(([ending, count]) => `${count} ${ending}`)].join(
+    [`${failed} of ${asked} failed`, ...Object.entries(endings).map(([outcome, count]) => `${count} ${outcome}`)].join(
       ', ',
     );
   const holds = [before, after].every(({ asked, failed }) => asked > 0 && failed <= asked * FAILED_SHARE_MAX);

@@ -1,4 +1,7 @@
-/** Scenario `replication.lag`: measures the lag of plain writes and LWTs between the regions, in both directions. */
+/**
+ * Scenario `replication.lag` of `npm run prove`: measures the replication lag between the two regions, in both
+ * directions. It uses new sessions as plain writes, and password changes as LWTs (`claims` in the report).
+ */
 
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import type { Scenario, ScenarioContext } from '../scenario.ts';
@@ -13,13 +16,16 @@ import { percentilesOf, percentilesText } from './percentiles.ts';
 const SESSIONS_EACH_WAY = 5000;
 const CLAIMS_EACH_WAY = 250;
 const CONCURRENCY = 4;
-/** The bound that Netflix used for a million records across two regions. This test has no WAN latency. */
+/**
+ * The limit for the p99.9 lag. Netflix used the same bound for a million records across two regions, but this test has
+ * no WAN latency.
+ */
 const LIMIT_MS = 500;
 
 export const replicationLag: Scenario = {
   name: 'replication.lag',
-  bar: 1,
-  barKind: 'performance',
+  maxRatio: 1,
+  thresholdKind: 'performance',
   run: async (context) => {
     const { environment, scale } = context;
     const [one, other] = environment.regions;
@@ -77,7 +83,7 @@ async function sessionLags(
   { from, to }: Direction,
   count: number,
 ): Promise<readonly number[]> {
-  const [store, reader, random] = [await environment.store(from), environment.operatorIn(to), createRandom(seed)];
+  const [store, reader, random] = [await environment.store(from), environment.operatorSession(to), createRandom(seed)];
   const lags: number[] = [];
   await forEachConcurrent(Array(count).keys(), { atOnce: CONCURRENCY }, async () => {
     lags.push(await sessionLag({ store, reader, random }));
@@ -94,7 +100,7 @@ async function claimLags(
   count: number,
 ): Promise<readonly number[]> {
   const testbed = await environment.testbed(createRandom(seed));
-  const reader = environment.operatorIn(to);
+  const reader = environment.operatorSession(to);
   const region = testbed.regions.find(({ name }) => name === from);
   if (region === undefined) throw new RangeError(`no region ${from}`);
   const recorder = createRecorder(realClock, 'lag');

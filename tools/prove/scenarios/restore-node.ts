@@ -1,4 +1,7 @@
-/** Scenario `restore.node`: restores one node from backup under load. The node must catch up before it serves reads. */
+/**
+ * Fault-injection scenario `restore.node`: restores one Cassandra node from a backup under load. The node must catch up
+ * before it serves reads.
+ */
 
 import { stateOf } from '../cluster/management.ts';
 import { backUp } from '../cluster/nightly-backup.ts';
@@ -9,17 +12,21 @@ import { createUnreadAccounts, underLoad } from './topology-change.ts';
 
 export const restoreNode: Scenario = {
   name: 'restore.node',
-  bar: 0,
+  maxRatio: 0,
   isLong: true,
   run: async (context) => {
-    const { ring } = context.environment;
-    const node = createRandom(context.seed).pick(ring.nodes);
-    const backup = await backUp(ring);
+    const { cluster } = context.environment;
+    const node = createRandom(context.seed).pick(cluster.nodes);
+    const backup = await backUp(cluster);
     const replicasOn = await createUnreadAccounts(context);
     return underLoad(context, async () => {
       const command = `ring restore --node ${node.name} --backup ${backup} --yes`;
-      const before = await runOperatorCommand(context, command, { stopAt: `system_auth of ${node.name} is compared` });
-      const views = await Promise.all(ring.nodes.filter((other) => other !== node).map(stateOf));
+      // Interrupt the command during the node's repair, to check that the node is still isolated. A second run
+      // resumes the restore.
+      const before = await runOperatorCommand(context, command, {
+        interruptAt: `system_auth of ${node.name} is compared`,
+      });
+      const views = await Promise.all(cluster.nodes.filter((other) => other !== node).map(stateOf));
       const findings = [
         expectZero(
           'peers that saw the node as up during its repair',
@@ -29,7 +36,7 @@ export const restoreNode: Scenario = {
           'CQL ports open on the node during its repair',
           Number((await stateOf(node)).NativeTransportRunning),
         ),
-        await replicasOn(ring.nodes.filter(({ dataCentre }) => dataCentre === node.dataCentre)),
+        await replicasOn(cluster.nodes.filter(({ dataCentre }) => dataCentre === node.dataCentre)),
       ];
       const seconds = before + (await runOperatorCommand(context, command));
       return { tried: `${node.name} restored in ${seconds} s with one interruption`, findings };

@@ -1,6 +1,6 @@
 /**
- * Scenario `restore`: restores the whole cluster after an accidental TRUNCATE. Revoked credentials must never become
- * valid, even briefly.
+ * Fault-injection scenario `restore`: restores the whole Cassandra cluster from a backup after an accidental TRUNCATE.
+ * Credentials that were revoked after the backup must never become valid again, even briefly.
  */
 
 import type { AccountsClient } from '../../../app/client/client.ts';
@@ -22,24 +22,27 @@ import { realClock } from '../workload/testbed.ts';
 import { createUnreadAccounts } from './topology-change.ts';
 
 const ACCOUNT_SETS = 10;
-/** Stays below the per-client limit on confirmation reads. */
+/**
+ * The delay between the simulated attacker's requests, which keeps them below the per-client limit on cross-region
+ * reads.
+ */
 const ATTACK_INTERVAL_MS = 1000;
 
 type AccountSet = Awaited<ReturnType<typeof createAccountSet>>;
 
 export const restore: Scenario = {
   name: 'restore',
-  bar: 0,
+  maxRatio: 0,
   isLong: true,
   run: async (context) => {
     const { environment, runName, scale } = context;
-    const { ring, regions } = environment;
-    const beside = [ring.witness];
+    const { cluster, regions } = environment;
+    const extraNodes = [cluster.witness];
     const services = await environment.services();
-    const witnessAdded = await runOperatorCommand(context, 'ring add --yes', { beside });
+    const witnessAdded = await runOperatorCommand(context, 'ring add --yes', { extraNodes });
     const replicasOn = await createUnreadAccounts(context);
     const accountSets: AccountSet[] = [];
-    const backup = await backUp(ring, async () => {
+    const backup = await backUp(cluster, async () => {
       for (let number = 0; number < scaled(ACCOUNT_SETS, scale, { atLeast: 2 }); number += 1)
         accountSets.push(
           await createAccountSet(services, clientIn(services, regions[number % 2] ?? ''), `${runName}-${number}`),
@@ -47,33 +50,38 @@ export const restore: Scenario = {
     });
     // Rotate the Cassandra role passwords, so that the backup has outdated ones.
     await runOperatorCommand(context, 'keys renew --passwords');
-    await runOperatorCommand(context, 'cluster init', { beside });
+    await runOperatorCommand(context, 'cluster init', { extraNodes });
     for (const accountSet of accountSets) await changeAfterBackup(accountSet);
-    const highest = Math.max(
+    const highestGeneration = Math.max(
       ...(await Promise.all(accountSets.map(({ changed }) => generationOf(changed.email, context)))),
     );
-    await environment.operatorIn(regions[0]).execute('TRUNCATE picl_claims.accounts');
+    await environment.operatorSession(regions[0]).execute('TRUNCATE picl_claims.accounts');
 
     const attacker = startAttacker(accountSets);
-    const { seconds, init } = await restoreWithStops(context, backup).finally(attacker.stop);
+    const { seconds, initOutcome } = await restoreWithStops(context, backup).finally(attacker.stop);
     const findings: Finding[] = [
       expectZero(
         `requests with revoked credentials that succeeded during the restore, out of ${attacker.tries.length}`,
         attacker.tries.filter(Boolean).length,
       ),
-      { kind: 'safety', what: 'cluster init on the partly restored cluster', found: init, holds: init === 'refused' },
-      await replicasOn(ring.nodes.filter(({ dataCentre }) => dataCentre === regions[0])),
-      await replicasOn(beside),
+      {
+        kind: 'safety',
+        what: 'cluster init on the partly restored cluster',
+        found: initOutcome,
+        holds: initOutcome === 'refused',
+      },
+      await replicasOn(cluster.nodes.filter(({ dataCentre }) => dataCentre === regions[0])),
+      await replicasOn(extraNodes),
     ];
     const checks = [];
-    for (const household of accountSets)
-      checks.push(...Object.entries(await checkAccounts(household, { services, highest, context })));
+    for (const accounts of accountSets)
+      checks.push(...Object.entries(await checkAccounts(accounts, { services, highestGeneration, context })));
     for (const [what, all] of Map.groupBy(checks, ([what]) => what))
       findings.push(expectZero(what, all.filter(([, holds]) => !holds).length));
-    const witnessRemoved = await runOperatorCommand(context, `ring remove --node ${ring.witness.name} --yes`, {
-      beside,
+    const witnessRemoved = await runOperatorCommand(context, `ring remove --node ${cluster.witness.name} --yes`, {
+      extraNodes,
     });
-    await ring.erase(ring.witness);
+    await cluster.erase(cluster.witness);
     return {
       tried: `all accounts truncated, then seven nodes restored in ${seconds} s with two interruptions; ${accountSets.length} changes of each kind since the backup`,
       ...resultFromFindings(findings),
@@ -82,17 +90,21 @@ export const restore: Scenario = {
   },
 };
 
+/**
+ * Interrupts the restore twice, tries `cluster init` on the partly restored cluster, and then completes the
+ * restore.
+ */
 async function restoreWithStops(context: ScenarioContext, backup: string) {
-  const beside = [context.environment.ring.witness];
+  const extraNodes = [context.environment.cluster.witness];
   const command = `ring restore --all --backup ${backup} --yes`;
   let seconds = 0;
-  for (const stopAt of ['start the restored nodes: waiting', 'log in as operator: done'])
-    seconds += await runOperatorCommand(context, command, { beside, stopAt });
-  const init = await runOperatorCommand(context, 'cluster init', { beside }).then(
+  for (const interruptAt of ['start the restored nodes: waiting', 'log in as operator: done'])
+    seconds += await runOperatorCommand(context, command, { extraNodes, interruptAt });
+  const initOutcome = await runOperatorCommand(context, 'cluster init', { extraNodes }).then(
     () => 'opened it',
     ({ message }: Error) => (message.includes('half restored') ? 'refused' : message),
   );
-  return { seconds: seconds + (await runOperatorCommand(context, command, { beside })), init };
+  return { seconds: seconds + (await runOperatorCommand(context, command, { extraNodes })), initOutcome };
 }
 
 /** Creates one account for each kind of change that follows the backup. */
@@ -100,7 +112,7 @@ async function createAccountSet(services: Services, client: AccountsClient, key:
   const account = (name: string) => makeAccount(client, `${name}-${key}@example.org`);
   return {
     client,
-    steady: await account('steady'),
+    unchanged: await account('steady'),
     signedOut: await account('signed-out'),
     changed: await account('changed'),
     deleted: await account('deleted'),
@@ -133,7 +145,7 @@ function startAttacker(accountSets: readonly AccountSet[]) {
     ];
     while (isRunning)
       for (const attempt of attempts) {
-        tries.push((await observeRequest(attempt)).ending === 'served');
+        tries.push((await observeRequest(attempt)).outcome === 'served');
         await realClock.pause(ATTACK_INTERVAL_MS);
       }
   });
@@ -144,10 +156,13 @@ function startAttacker(accountSets: readonly AccountSet[]) {
   return { tries, stop };
 }
 
-/** @returns a map from each kind of violation to true if it did not occur. */
+/**
+ * Checks one set of accounts after the restore. Each key of the result describes a violation, and its value is true if
+ * the check passed.
+ */
 async function checkAccounts(
-  { client, steady, signedOut, changed, deleted, verified }: AccountSet,
-  { services, highest, context }: { services: Services; highest: number; context: ScenarioContext },
+  { client, unchanged, signedOut, changed, deleted, verified }: AccountSet,
+  { services, highestGeneration, context }: { services: Services; highestGeneration: number; context: ScenarioContext },
 ): Promise<Record<string, boolean>> {
   const login = ({ email }: { email: string }, password = PASSWORD) =>
     observeRequest(() => retryRequest(() => client.login({ email, password })));
@@ -155,9 +170,9 @@ async function checkAccounts(
     (await observeRequest(() => retryRequest(() => client.emailStatus(sessionToken)))).errno ===
     SERVICE_ERRORS.INVALID_TOKEN.errno;
   const checks = {
-    'unchanged accounts that cannot sign in': (await login(steady)).ending === 'served',
+    'unchanged accounts that cannot sign in': (await login(unchanged)).outcome === 'served',
     'sessions that are still valid':
-      (await isRevoked(steady)) && (await isRevoked(signedOut)) && (await isRevoked(changed)),
+      (await isRevoked(unchanged)) && (await isRevoked(signedOut)) && (await isRevoked(changed)),
     'deleted accounts that reappeared': (await login(deleted)).errno === SERVICE_ERRORS.UNKNOWN_ACCOUNT.errno,
     'replaced passwords that do not return "must be reset"':
       (await login(changed)).errno === SERVICE_ERRORS.ACCOUNT_MUST_BE_RESET.errno,
@@ -168,16 +183,17 @@ async function checkAccounts(
   await client.resetAccount({ email: changed.email, newPassword: NEXT_PASSWORD, accountResetToken });
   return {
     ...checks,
-    'users who could not sign in after a password reset': (await login(changed, NEXT_PASSWORD)).ending === 'served',
+    'users who could not sign in after a password reset': (await login(changed, NEXT_PASSWORD)).outcome === 'served',
     'generations after a reset that do not exceed all earlier ones':
-      (await generationOf(changed.email, context)) > highest,
+      (await generationOf(changed.email, context)) > highestGeneration,
   };
 }
 
+/** Returns the highest generation (password version) that any region has for an account. */
 async function generationOf(email: string, { environment }: ScenarioContext): Promise<number> {
   const cql = 'SELECT generation FROM picl_claims.accounts WHERE normalized_email = ?';
   const rows = await Promise.all(
-    environment.regions.map((region) => environment.operatorIn(region).execute(cql, [email])),
+    environment.regions.map((region) => environment.operatorSession(region).execute(cql, [email])),
   );
   return Math.max(...rows.flat().map(({ generation }) => Number(generation)));
 }

@@ -1,4 +1,4 @@
-/** Scenario `roll`: a rolling restart of all Cassandra nodes under load, using `picl-idp ring roll`. */
+/** Fault-injection scenario `roll`: a rolling restart of all Cassandra nodes under load, using `picl-idp ring roll`. */
 
 import { rollAndPrint } from '../../../cli/cassandra/ring/roll/command.ts';
 import { expectZero, type Scenario, scaled } from '../scenario.ts';
@@ -10,31 +10,31 @@ const WARMUP_MS = 5000;
 
 export const roll: Scenario = {
   name: 'roll',
-  bar: 1,
-  barKind: 'performance',
+  maxRatio: 1,
+  thresholdKind: 'performance',
   run: async ({ environment, runName, scale, progress }) => {
-    const { ring, regions } = environment;
+    const { cluster, regions } = environment;
     const load = await startLoad(await environment.services(), { regions, name: runName });
     await realClock.pause(scaled(WARMUP_MS, scale, { atLeast: 1000 }));
     const from = realClock.now();
-    // At least one node per region.
+    // A scaled-down run restarts fewer nodes, but at least one per region.
     const nodes = regions.flatMap((region) => {
-      const own = ring.nodes.filter(({ dataCentre }) => dataCentre === region);
+      const own = cluster.nodes.filter(({ dataCentre }) => dataCentre === region);
       return own.slice(0, scaled(own.length, scale, { atLeast: 1 }));
     });
-    const before = await processes(ring);
+    const before = await processes(cluster);
     const output = { log: progress, error: progress };
-    const options = { ring: ring.file, yes: true, dryRun: false, json: false };
+    const options = { ring: cluster.file, yes: true, dryRun: false, json: false };
     const selections =
-      nodes.length === ring.nodes.length ? [{ all: true }] : nodes.map(({ name: node }) => ({ node, all: false }));
+      nodes.length === cluster.nodes.length ? [{ all: true }] : nodes.map(({ name: node }) => ({ node, all: false }));
     for (const selection of selections) {
       await rollAndPrint(undefined, { ...options, ...selection }, { output, ask: async () => undefined });
     }
-    const within = { from, to: realClock.now() };
+    const faultInterval = { from, to: realClock.now() };
     await load.stop();
-    const after = await processes(ring);
-    const all = summarizeLoad(load, within);
-    const seconds = Math.round((within.to - within.from) / 1000);
+    const after = await processes(cluster);
+    const all = summarizeLoad(load, faultInterval);
+    const seconds = Math.round((faultInterval.to - faultInterval.from) / 1000);
     return {
       tried: `rolling restart of ${nodes.length} Cassandra nodes in ${seconds} s, with load in both regions`,
       findings: [
@@ -42,7 +42,7 @@ export const roll: Scenario = {
           'nodes that were not restarted',
           nodes.filter(({ name }) => before.get(name) === after.get(name)).length,
         ),
-        ...regions.flatMap((region) => loadFindings(load, within, { region, when: 'roll' })),
+        ...regions.flatMap((region) => loadFindings(load, faultInterval, { region, when: 'roll' })),
       ],
       value: (100 * all.failed) / all.asked,
       unit: '% of requests failed',

@@ -1,6 +1,7 @@
 /**
- * Scenario `sign-out.never`: a client that switches regions right after a sign-up, login or password change must never
- * be wrongly rejected.
+ * Scenario `sign-out.never` of `npm run prove`: a client switches regions right after a sign-up, login or password
+ * change. Replication lag must never cause its valid credentials to be rejected, and revoked credentials must stop
+ * working promptly.
  */
 
 import type { AccountsClient } from '../../../app/client/client.ts';
@@ -21,15 +22,15 @@ const NEXT_PASSWORD = 'the next password';
 const REVOCATION_TIMEOUT_MS = 60_000;
 const POLL_MS = 5;
 /**
- * A revoked credential may be accepted during the replication lag. The lag is sampled on other writes, so allow twice
- * its maximum.
+ * A revoked credential may be accepted for this multiple of the highest measured replication lag. The margin is needed
+ * because the lag is sampled on other writes.
  */
 const LAG_FACTOR = 2;
 /** Allowance for request queuing. */
 const SLACK_MS = 100;
 /**
- * Tolerated 503s per thousand requests, with a floor of three. Both regions share one host here, so an LWT can time out
- * while queued.
+ * The tolerated number of 503s per thousand requests. Both regions share one host here, so an LWT can time out while
+ * queued.
  */
 const UNAVAILABLE_PER_THOUSAND_MAX = 2;
 const UNAVAILABLE_MAX = 3;
@@ -49,56 +50,57 @@ interface Observations {
 
 export const signOutNever: Scenario = {
   name: 'sign-out.never',
-  bar: 0,
-  // The value includes late revocations; the findings cover its safety part.
-  barKind: 'performance',
+  maxRatio: 0,
+  // The result's value also counts slow revocations, so its limit is a performance threshold. The findings check safety
+  // separately.
+  thresholdKind: 'performance',
   run: async (context) => {
     const { environment, scale, runName, progress } = context;
     const services = await environment.services();
     const clients = scaled(CLIENTS, scale, { atLeast: 8 });
-    const seen: Observations = { wrong: [], hops: new Map(), revoked: [], unavailable: 0 };
+    const observations: Observations = { wrong: [], hops: new Map(), revoked: [], unavailable: 0 };
     const hopOf = (number: number, into: Observations) => {
       const [from = '', to = ''] = number % 2 === 0 ? environment.regions : environment.regions.toReversed();
-      return hop({ services, from, to, email: `${runName}-${number}@example.org`, seen: into });
+      return hop({ services, from, to, email: `${runName}-${number}@example.org`, observations: into });
     };
     // Warm up the JIT compilers with two clients. Only their wrong responses count.
-    for (const number of [clients, clients + 1]) await hopOf(number, { ...seen, hops: new Map(), revoked: [] });
+    for (const number of [clients, clients + 1]) await hopOf(number, { ...observations, hops: new Map(), revoked: [] });
     const sampling = sampleLag(context);
     let hopped = 0;
     await forEachConcurrent(
       Array(clients).keys(),
       { atOnce: scaled(CONCURRENCY, scale, { atLeast: 1 }) },
       async (number) => {
-        await hopOf(number, seen);
+        await hopOf(number, observations);
         hopped += 1;
         progress(`${hopped} of ${clients} clients switched regions`);
       },
     );
     const lag = percentilesOf(await sampling.stop());
-    const revoked = percentilesOf(seen.revoked);
+    const revoked = percentilesOf(observations.revoked);
     const acceptedLimitMs = LAG_FACTOR * lag.max + SLACK_MS;
-    const tooLate = seen.revoked.filter((ms) => ms > acceptedLimitMs).length;
-    const hops = [...seen.hops.values()].reduce((sum, count) => sum + count, 0);
+    const tooLate = observations.revoked.filter((ms) => ms > acceptedLimitMs).length;
+    const hops = [...observations.hops.values()].reduce((sum, count) => sum + count, 0);
     const unavailableMax = Math.max(UNAVAILABLE_MAX, Math.floor((hops * UNAVAILABLE_PER_THOUSAND_MAX) / 1000));
     return {
       tried: `${clients} clients, each with ${hops / clients} requests to the other region right after sign-up, login, password change or sign-out`,
       findings: [
-        expectZero('valid tokens and passwords that were rejected', seen.wrong.length),
+        expectZero('valid tokens and passwords that were rejected', observations.wrong.length),
         expectZero(
           'revoked tokens and passwords that were never rejected',
-          seen.revoked.filter((ms) => ms >= REVOCATION_TIMEOUT_MS).length,
+          observations.revoked.filter((ms) => ms >= REVOCATION_TIMEOUT_MS).length,
         ),
         {
           kind: 'safety',
           what: 'revocations that were checked',
-          found: String(seen.revoked.length),
-          holds: seen.revoked.length > 0,
+          found: String(observations.revoked.length),
+          holds: observations.revoked.length > 0,
         },
         {
           kind: 'performance',
           what: `requests with a 503 or no response (at most ${unavailableMax})`,
-          found: String(seen.unavailable),
-          holds: seen.unavailable <= unavailableMax,
+          found: String(observations.unavailable),
+          holds: observations.unavailable <= unavailableMax,
         },
         {
           kind: 'performance',
@@ -107,15 +109,15 @@ export const signOutNever: Scenario = {
           holds: tooLate === 0,
         },
       ],
-      value: seen.wrong.length + tooLate,
+      value: observations.wrong.length + tooLate,
       unit: 'wrong responses',
       limit: hops,
       details: {
-        hops: Object.fromEntries(seen.hops),
-        wrong: seen.wrong.slice(0, 50),
+        hops: Object.fromEntries(observations.hops),
+        wrong: observations.wrong.slice(0, 50),
         lag,
         revoked,
-        unavailable: seen.unavailable,
+        unavailable: observations.unavailable,
       },
     };
   },
@@ -126,18 +128,19 @@ interface Hop {
   readonly from: string;
   readonly to: string;
   readonly email: string;
-  readonly seen: Observations;
+  readonly observations: Observations;
 }
 
-async function hop({ services, from, to, email, seen }: Hop): Promise<void> {
+/** Changes an account in one region, and checks the effect of each change in the other region immediately. */
+async function hop({ services, from, to, email, observations }: Hop): Promise<void> {
   const here = clientIn(services, from);
   const there = clientIn(services, to);
-  const judge = (what: string, region: string, { ending, errno }: RequestResult<unknown>) => {
-    if (ending === 'unavailable' || ending === 'unreachable') seen.unavailable += 1;
-    if (ending === 'refused') seen.wrong.push(`${what}: errno ${errno} in ${region} for ${email}`);
+  const judge = (what: string, region: string, { outcome, errno }: RequestResult<unknown>) => {
+    if (outcome === 'unavailable' || outcome === 'unreachable') observations.unavailable += 1;
+    if (outcome === 'refused') observations.wrong.push(`${what}: errno ${errno} in ${region} for ${email}`);
   };
   const expect = (what: string, result: RequestResult<unknown>) => {
-    seen.hops.set(what, (seen.hops.get(what) ?? 0) + 1);
+    observations.hops.set(what, (observations.hops.get(what) ?? 0) + 1);
     judge(what, to, result);
   };
   const begin = async <Value>(what: string, send: () => Promise<Value>): Promise<Value | undefined> => {
@@ -159,8 +162,8 @@ async function hop({ services, from, to, email, seen }: Hop): Promise<void> {
   expect('status after login', await observeRequest(() => there.emailStatus(second.sessionToken)));
   const ended = await observeRequest(() => here.destroySession(second.sessionToken));
   judge('sign-out', from, ended);
-  if (ended.ending === 'served')
-    seen.revoked.push(await lastAcceptedMs(() => there.sessionStatus(second.sessionToken)));
+  if (ended.outcome === 'served')
+    observations.revoked.push(await lastAcceptedMs(() => there.sessionStatus(second.sessionToken)));
 
   const next = await begin('password change', () => changePassword(here, { email, sessionToken }));
   if (next === undefined) return;
@@ -170,7 +173,7 @@ async function hop({ services, from, to, email, seen }: Hop): Promise<void> {
     observeRequest(() => there.emailStatus(next)),
     observeRequest(() => there.login({ email, password: NEXT_PASSWORD })),
   ]);
-  seen.revoked.push(oldToken, oldPassword);
+  observations.revoked.push(oldToken, oldPassword);
   expect('status after password change', status);
   expect('login after password change', login);
 }
@@ -198,10 +201,10 @@ async function lastAcceptedMs(send: () => Promise<unknown>): Promise<number> {
   const from = realClock.now();
   let last = 0;
   for (;;) {
-    const { ending, askedAt } = await observeRequest(send);
-    if (ending === 'refused') return last;
-    if (ending === 'served') last = Math.max(Number.MIN_VALUE, askedAt - from);
-    if (askedAt - from > REVOCATION_TIMEOUT_MS) return REVOCATION_TIMEOUT_MS;
+    const { outcome, sentAt } = await observeRequest(send);
+    if (outcome === 'refused') return last;
+    if (outcome === 'served') last = Math.max(Number.MIN_VALUE, sentAt - from);
+    if (sentAt - from > REVOCATION_TIMEOUT_MS) return REVOCATION_TIMEOUT_MS;
     await realClock.pause(POLL_MS);
   }
 }
@@ -214,7 +217,7 @@ function sampleLag({ environment, seed }: ScenarioContext): { stop(): Promise<re
   const sampling = (async () => {
     for (let round = 0; !stopped; round += 1) {
       const [from, to] = round % 2 === 0 ? environment.regions : [...environment.regions].reverse();
-      const reader = environment.operatorIn(to ?? '');
+      const reader = environment.operatorSession(to ?? '');
       lags.push(await sessionLag({ store: await environment.store(from ?? ''), reader, random }));
       await realClock.pause(LAG_EVERY_MS);
     }

@@ -1,6 +1,6 @@
 /**
- * Helpers for scenarios that stream data between nodes under load. They check for lost writes, stale reads and missing
- * replicas.
+ * Helpers for fault-injection scenarios that stream data between Cassandra nodes under load. They check for lost
+ * writes, stale reads and missing replicas.
  */
 
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
@@ -24,8 +24,8 @@ const LAG_MS_MAX = 30_000;
 const SLOWDOWN_FACTOR = 10;
 
 /**
- * Creates accounts that are never read, so that read repair cannot hide missing replicas. @returns a check of one
- * region's SSTables.
+ * Creates accounts that are never read, so that read repair cannot hide missing replicas.
+ * @returns a function that checks that the given nodes of one region store one replica of each account per rack.
  */
 export async function createUnreadAccounts({ environment, seed, runName, scale }: ScenarioContext) {
   const testbed = await environment.testbed(createRandom(seed + 1));
@@ -45,7 +45,7 @@ export async function createUnreadAccounts({ environment, seed, runName, scale }
       if ((await createAccount(user, { email, replacesUid: undefined })).outcome === 'ok') emails.push(email);
     },
   );
-  await hintsDelivered(environment.ring, () => undefined);
+  await hintsDelivered(environment.cluster, () => undefined);
   return async (nodes: readonly TestNode[]): Promise<Finding> => {
     const held = await Promise.all(nodes.map((node) => accountsOn(node, emails)));
     const racks = new Set(nodes.map(({ rack }) => rack)).size;
@@ -72,21 +72,21 @@ export async function underLoad(
   const [operations, { tried, findings: own }] = await Promise.all([
     runMixedWorkload(
       { ...testbed, clock },
-      { accountsAtOnce: scaled(2, scale, { atLeast: 1 }), name: runName, goesOn: () => isWorking },
+      { accountsAtOnce: scaled(2, scale, { atLeast: 1 }), name: runName, shouldContinue: () => isWorking },
     ),
     work().finally(() => {
       isWorking = false;
       return load.stop();
     }),
   ]);
-  await hintsDelivered(environment.ring, progress);
+  await hintsDelivered(environment.cluster, progress);
   const final = await readFinalState(testbed, { operations, atOnce: CONCURRENCY });
-  const { findings, objections, shown } = findingsOf(
+  const { findings, violations, violationDetails } = findingsOf(
     { operations, final, lagMsMax: LAG_MS_MAX },
     { 'acknowledged writes that were lost': ['lost-write'], 'stale reads': ['dead-token-alive', 'generation-fell'] },
   );
   const requests = summarizeLoad(load, { from, to: realClock.now() });
-  const refused = load.answers.filter(({ ending }) => ending === 'refused').length;
+  const refused = load.results.filter(({ outcome }) => outcome === 'refused').length;
   return {
     tried: `${tried}, during ${operations.length} operations and ${requests.asked} requests, of which ${requests.failed} failed`,
     findings: [
@@ -95,9 +95,9 @@ export async function underLoad(
       ...findings,
       expectZero('valid passwords and sessions that were rejected', refused),
     ],
-    value: objections.length + refused,
+    value: violations.length + refused,
     unit: 'objections',
     limit: operations.length,
-    details: { requests, objections: shown },
+    details: { requests, objections: violationDetails },
   };
 }

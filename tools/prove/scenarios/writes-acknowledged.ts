@@ -1,6 +1,6 @@
 /**
- * Scenario `writes.acknowledged`: records account and token operations while nodes are killed, and checks the history
- * for consistency.
+ * Fault-injection scenario `writes.acknowledged`: records account and token operations while Cassandra nodes are
+ * killed, and checks the recorded history for consistency.
  */
 
 import { type Scenario, scaled } from '../scenario.ts';
@@ -15,7 +15,7 @@ const MINUTES_MAX = 90;
 
 export const writesAcknowledged: Scenario = {
   name: 'writes.acknowledged',
-  bar: 0,
+  maxRatio: 0,
   run: async (context) => {
     const { scale, runName, progress } = context;
     const startedAt = performance.now();
@@ -25,14 +25,14 @@ export const writesAcknowledged: Scenario = {
       runMixedWorkload(testbed, {
         accountsAtOnce: scale < 1 ? ACCOUNTS_AT_ONCE_SMALL : ACCOUNTS_AT_ONCE,
         name: runName,
-        goesOn: (operations) => {
+        shouldContinue: (operations) => {
           progress(`${operations} operations`);
           const now = performance.now();
           return (now < earliestEnd || !killed()) && now < deadline;
         },
       }),
     );
-    const { findings, objections, shown } = findingsOf(history, {
+    const { findings, violations, violationDetails } = findingsOf(history, {
       'acknowledged writes that were lost': ['lost-write'],
       'revoked tokens that are valid after convergence': ['dead-token-alive'],
       'generations that decreased': ['generation-fell'],
@@ -44,10 +44,10 @@ export const writesAcknowledged: Scenario = {
     return {
       tried: `${length} concurrent operations from both regions on ${emailsOf(history.operations)} emails, ${kills} nodes killed`,
       findings: [...progressFindings(history.operations), ...findings],
-      value: objections.length,
+      value: violations.length,
       unit: 'objections',
       limit: length,
-      details: { counts: countsOf(history), kills, ...converged, objections: shown },
+      details: { counts: countsOf(history), kills, ...converged, objections: violationDetails },
     };
   },
 };

@@ -1,6 +1,7 @@
 /**
- * Scenario `years`: simulates ten years in half an hour, with expiring rows, missed writes, lost nodes and key
- * rotation, and then checks the data.
+ * Fault-injection scenario `years`: simulates ten years in half an hour by scaling down all TTLs, and then checks the
+ * data. Each year, a cohort of users signs up, one Cassandra node misses writes, and another is replaced. Keys are
+ * rotated every few years.
  */
 
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
@@ -48,7 +49,9 @@ const DAY_SECONDS = 86_400;
 const OF_EACH_FATE = 10;
 const CONCURRENCY = 8;
 const LAG_MS_MAX = 30_000;
-/** Interval between rounds of user activity and janitor batches. */
+/**
+ * The interval between rounds of user activity. Each round also runs one batch of the janitor, the store's cleanup job.
+ */
 const ROUND_MS = 5000;
 const STEP_ROWS = 100;
 
@@ -59,27 +62,28 @@ const GRACE_SECONDS = Math.ceil(shortened(10 * DAY_SECONDS) / 1000);
 interface Simulation {
   readonly testbed: Testbed;
   readonly recorder: Recorder;
-  readonly cohorts: { readonly madeAt: number; readonly members: readonly CohortUser[] }[];
-  readonly ended: CohortUser[];
+  readonly cohorts: { readonly createdAt: number; readonly members: readonly CohortUser[] }[];
+  /** The users whose session was revoked by a sign-out, a password change or an account deletion. */
+  readonly revokedUsers: CohortUser[];
   readonly stores: readonly Store[];
   /** Each user's uid on the storage node. */
-  readonly numbers: Map<CohortUser, number | undefined>;
+  readonly storageUids: Map<CohortUser, number | undefined>;
   /** Each user's key fetch token, which is consumed while a node is down. */
   readonly tokens: Map<CohortUser, string>;
 }
 
 export const years: Scenario = {
   name: 'years',
-  bar: 0,
+  maxRatio: 0,
   isLong: true,
   run: async (context) => {
     const { environment, seed, runName, scale } = context;
-    const { ring } = environment;
+    const { cluster } = environment;
     const clocks = { sessionIdleMs: SESSION_IDLE_MS, longestMs: shortened(REVOCATION_SECONDS) };
     const regions = await Promise.all(
       environment.regions.map(async (name) => ({
         name,
-        ...(await openWithShortTtls(ring, { region: name, ...clocks })),
+        ...(await openWithShortTtls(cluster, { region: name, ...clocks })),
       })),
     );
     const testbed = { regions, clock: realClock, random: createRandom(seed) };
@@ -87,12 +91,12 @@ export const years: Scenario = {
       testbed,
       recorder: createRecorder(realClock, runName),
       cohorts: [],
-      ended: [],
+      revokedUsers: [],
       stores: regions.map(({ store }) => store),
-      numbers: new Map(),
+      storageUids: new Map(),
       tokens: new Map(),
     };
-    const graces = await shortenGrace(environment.operatorIn(environment.regions[0]), GRACE_SECONDS);
+    const graces = await shortenGrace(environment.operatorSession(environment.regions[0]), GRACE_SECONDS);
     const stops = regions.map((region) => startBackgroundActivity(region, simulation));
     const count = scaled(YEARS, scale, { atLeast: 3 });
     try {
@@ -104,7 +108,7 @@ export const years: Scenario = {
           progress: (text) => context.progress(`year ${year}: ${text}`),
         });
         await realClock.pause(Math.max(0, begunAt + year * YEAR_MS - Date.now()));
-        returned += await countUsable(simulation.ended, testbed);
+        returned += await countUsable(simulation.revokedUsers, testbed);
       }
       for (const { client, store } of regions.slice(0, 1)) await scanOnce(createJanitor(client, store), context);
       const findings = [
@@ -119,7 +123,7 @@ export const years: Scenario = {
       };
     } finally {
       await Promise.all(stops.map((stop) => stop()));
-      await Promise.allSettled(ring.nodes.map((node) => scheduleRepairs(node, undefined)));
+      await Promise.allSettled(cluster.nodes.map((node) => scheduleRepairs(node, undefined)));
       await graces.restore();
       for (const { store } of regions) await store.close();
     }
@@ -128,40 +132,45 @@ export const years: Scenario = {
 
 async function simulateYear(
   year: number,
-  { testbed, recorder, cohorts, ended, stores, numbers, tokens }: Simulation,
+  { testbed, recorder, cohorts, revokedUsers, stores, storageUids, tokens }: Simulation,
   context: ScenarioContext,
 ): Promise<void> {
-  const { ring } = context.environment;
-  const members = await makeCohort(testbed, { name: `${context.runName}-${year}`, ofEachFate: OF_EACH_FATE, recorder });
-  cohorts.push({ madeAt: Date.now(), members });
+  const { cluster } = context.environment;
+  const members = await makeCohort(testbed, {
+    name: `${context.runName}-${year}`,
+    usersPerBehavior: OF_EACH_FATE,
+    recorder,
+  });
+  cohorts.push({ createdAt: Date.now(), members });
   await forEachConcurrent(members, { atOnce: CONCURRENCY }, async (member) => {
-    const own = stores.find((store) => store === member.person.region.store);
-    if (own !== undefined) numbers.set(member, await createUserResources(member, own));
+    const own = stores.find((store) => store === member.user.region.store);
+    if (own !== undefined) storageUids.set(member, await createUserResources(member, own));
   });
   // Create the tokens last, because their one-month TTL is only seconds here.
   await forEachConcurrent(members, { atOnce: CONCURRENCY }, async (member) => {
-    tokens.set(member, await openToken(member.person, member.account, 'keyFetchToken'));
+    tokens.set(member, await openToken(member.user, member.account, 'keyFetchToken'));
   });
-  const offlineNode = testbed.random.pick(ring.nodes);
-  const onlineNodes = ring.nodes.filter((node) => node !== offlineNode);
+  const offlineNode = testbed.random.pick(cluster.nodes);
+  const onlineNodes = cluster.nodes.filter((node) => node !== offlineNode);
   await Promise.all([takeOffline(offlineNode), ...onlineNodes.map(disableHints)]);
   await forEachConcurrent(members, { atOnce: CONCURRENCY }, async (member) => {
-    await takeToken(member.person, 'keyFetchToken', tokens.get(member) ?? '');
+    await takeToken(member.user, 'keyFetchToken', tokens.get(member) ?? '');
   });
-  ended.push(...(await runPlannedActions(members)));
+  revokedUsers.push(...(await runPlannedActions(members)));
   await realClock.pause(1000 * GRACE_SECONDS);
   for (const keyspace of ['picl', 'picl_claims']) await Promise.all(onlineNodes.map((node) => compact(node, keyspace)));
   await Promise.all([bringOnline(offlineNode), ...onlineNodes.map(enableHints)]);
-  await ring.waitUntilAllUp();
+  await cluster.waitUntilAllUp();
   // The worst case: this leaves only one node in the region that has the revocations.
   const lost = testbed.random.pick(onlineNodes.filter(({ dataCentre }) => dataCentre === offlineNode.dataCentre));
-  await ring.erase(lost);
+  await cluster.erase(lost);
   await runOperatorCommand(context, `ring replace --node ${lost.name} --yes`);
-  // A repair takes longer than three simulated days, so schedule one per node and year.
-  await Promise.all(ring.nodes.map((node) => scheduleRepairs(node, `${YEAR_MS / 1000}s`)));
+  // Production repairs every three days. A repair takes longer than three simulated days, so repair each node once per
+  // simulated year.
+  await Promise.all(cluster.nodes.map((node) => scheduleRepairs(node, `${YEAR_MS / 1000}s`)));
   if (year % 2 === 0) {
-    await renewCertificates(ring.description);
-    for (const node of ring.nodes) await ring.correct(node);
+    await renewCertificates(cluster.description);
+    for (const node of cluster.nodes) await cluster.correct(node);
   }
   if (year % 3 === 0)
     for (const command of ['keys renew --passwords', 'cluster init']) await runOperatorCommand(context, command);
@@ -174,12 +183,12 @@ function janitorOptions() {
 }
 
 /**
- * Runs one full janitor scan with all nodes up. In production a scan takes days at most. The background scans here
- * often find a node down, and take simulated years on a cluster that other scenarios have filled.
+ * Runs one full janitor scan with all nodes up. In production, a scan finishes within days. The background scans of
+ * this scenario can take simulated years, because a node is often down and other scenarios have filled the cluster.
  */
 async function scanOnce(step: ReturnType<typeof createJanitor>, { environment }: ScenarioContext): Promise<void> {
   const [row] = await environment
-    .operatorIn(environment.regions[0])
+    .operatorSession(environment.regions[0])
     .execute('SELECT count(*) FROM picl_claims.accounts');
   // Two extra batches cover the random start and the wraparound.
   for (let left = Number(row?.['count']) + 2 * STEP_ROWS; left > 0; left -= STEP_ROWS)
@@ -197,8 +206,8 @@ function startBackgroundActivity(
   let isRunning = true;
   const live = async () => {
     while (isRunning) {
-      for (const { fate, person, session } of cohorts.flatMap(({ members }) => members))
-        if (fate === 'comes often' && person.region.name === name)
+      for (const { behavior, user, session } of cohorts.flatMap(({ members }) => members))
+        if (behavior === 'comes often' && user.region.name === name)
           await catchUnavailable(store.touchSession(session, { lastAccessAt: Date.now(), userAgent: null }));
       await catchUnavailable(store.prune(janitorOptions()));
       await realClock.pause(ROUND_MS);
@@ -215,27 +224,27 @@ function startBackgroundActivity(
 async function countUsable(members: readonly CohortUser[], testbed: Testbed): Promise<number> {
   let usable = 0;
   for (const region of testbed.regions)
-    await forEachConcurrent(members, { atOnce: CONCURRENCY }, async ({ person, session }) => {
-      if (await withRetries(() => isSessionUsable({ ...person, region }, session))) usable += 1;
+    await forEachConcurrent(members, { atOnce: CONCURRENCY }, async ({ user, session }) => {
+      if (await withRetries(() => isSessionUsable({ ...user, region }, session))) usable += 1;
     });
   return usable;
 }
 
 async function checkAccountsAndSessions(
-  { testbed, recorder, cohorts, ended }: Simulation,
+  { testbed, recorder, cohorts, revokedUsers }: Simulation,
   { environment }: ScenarioContext,
 ): Promise<readonly Finding[]> {
-  const operator = environment.operatorIn(environment.regions[0]);
+  const operator = environment.operatorSession(environment.regions[0]);
   const rowsOf = async (cql: string, keys: readonly string[]) => {
     let rows = 0;
     for (const key of keys) rows += (await operator.execute(cql, [key])).length;
     return rows;
   };
   const olderThan = (seconds: number) =>
-    cohorts.filter(({ madeAt }) => Date.now() - madeAt > shortened(seconds)).flatMap(({ members }) => members);
-  const regulars = olderThan(0).filter(({ fate }) => fate === 'comes often');
-  const past = olderThan(REVOCATION_SECONDS + SESSION_SECONDS).filter(({ fate }) => fate !== 'comes often');
-  const gone = past.filter((member) => member.fate === 'leaves' && ended.includes(member));
+    cohorts.filter(({ createdAt }) => Date.now() - createdAt > shortened(seconds)).flatMap(({ members }) => members);
+  const regulars = olderThan(0).filter(({ behavior }) => behavior === 'comes often');
+  const past = olderThan(REVOCATION_SECONDS + SESSION_SECONDS).filter(({ behavior }) => behavior !== 'comes often');
+  const gone = past.filter((member) => member.behavior === 'leaves' && revokedUsers.includes(member));
   // The checker does not model TTLs, so pass only the account operations.
   const operations = recorder.operations.filter((one) => 'email' in one);
   const final = await readFinalState(testbed, { operations, atOnce: CONCURRENCY });
@@ -280,20 +289,24 @@ async function checkAccountsAndSessions(
   ];
 }
 
-async function checkResources({ stores, numbers, tokens, ended }: Simulation): Promise<readonly Finding[]> {
-  const wrong = { numbers: numbers.size - new Set(numbers.values()).size, devices: 0, tokens: 0 };
+async function checkResources({ stores, storageUids, tokens, revokedUsers }: Simulation): Promise<readonly Finding[]> {
+  const wrong = { storageUids: storageUids.size - new Set(storageUids.values()).size, devices: 0, tokens: 0 };
   for (const store of stores)
-    await forEachConcurrent(numbers, { atOnce: CONCURRENCY }, async ([member, given]) => {
-      const { fate, person, account } = member;
-      const { number, devices } = await readUserResources(account, store);
-      if (number !== given) wrong.numbers += 1;
-      if (fate === 'comes often' ? devices !== 1 : fate === 'signs out' && ended.includes(member) && devices > 0)
+    await forEachConcurrent(storageUids, { atOnce: CONCURRENCY }, async ([member, given]) => {
+      const { behavior, user, account } = member;
+      const { storageUid, devices } = await readUserResources(account, store);
+      if (storageUid !== given) wrong.storageUids += 1;
+      if (
+        behavior === 'comes often'
+          ? devices !== 1
+          : behavior === 'signs out' && revokedUsers.includes(member) && devices > 0
+      )
         wrong.devices += 1;
-      const reader = { ...person, region: { ...person.region, store } };
+      const reader = { ...user, region: { ...user.region, store } };
       if (await withRetries(() => isTokenUsable(reader, 'keyFetchToken', tokens.get(member) ?? ''))) wrong.tokens += 1;
     });
   return [
-    expectZero(`storage node uids that were lost or duplicated, out of ${numbers.size}`, wrong.numbers),
+    expectZero(`storage node uids that were lost or duplicated, out of ${storageUids.size}`, wrong.storageUids),
     expectZero('active devices that were lost, and signed-out devices that are still listed', wrong.devices),
     expectZero('used tokens that can be used again', wrong.tokens),
   ];

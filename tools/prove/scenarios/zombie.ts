@@ -1,6 +1,6 @@
 /**
- * Scenario `zombie`: nodes return after an outage longer than the hint window, `gc_grace_seconds` and all TTLs. Deleted
- * data must not be resurrected.
+ * Fault-injection scenario `zombie`: Cassandra nodes return after an outage longer than the hint window,
+ * `gc_grace_seconds` and all TTLs. Deleted data must not be resurrected.
  */
 
 import { dataCentresClause } from '../../../app/cassandra/admin/replication.ts';
@@ -55,60 +55,62 @@ const CONTROL_ROWS = 50;
 
 export const zombie: Scenario = {
   name: 'zombie',
-  bar: 0,
+  maxRatio: 0,
   run: async (context) => {
     const { environment, seed, runName, scale, progress } = context;
-    const { ring, regions } = environment;
+    const { cluster, regions } = environment;
     const random = createRandom(seed);
-    const operator = environment.operatorIn(regions[0]);
+    const operator = environment.operatorSession(regions[0]);
     const testbed = await environment.testbed(random);
     const accounts = scaled(ACCOUNTS, scale, { atLeast: 16 });
-    const users = populate(testbed, { accounts, name: runName, shortClocks: environment.shortClocks });
-    const control = await makeControl(ring, operator);
+    const users = populate(testbed, { accounts, name: runName, shortTtlStore: environment.shortTtlStore });
+    const control = await makeControl(cluster, operator);
     progress('creating accounts, sessions and tokens');
-    await users.begin();
+    await users.create();
 
     // Every replica must have the rows first; otherwise there would be nothing to resurrect.
-    await hintsDelivered(ring, progress);
+    await hintsDelivered(cluster, progress);
     // Stop one node per region, so that a quorum in either region can include a stale replica.
     const staleNodes = regions.map((region) =>
-      random.pick(ring.nodes.filter(({ dataCentre }) => dataCentre === region)),
+      random.pick(cluster.nodes.filter(({ dataCentre }) => dataCentre === region)),
     );
-    const awake = ring.nodes.filter((node) => !staleNodes.includes(node));
-    await Promise.all(staleNodes.map((node) => ring.stop(node)));
+    const freshNodes = cluster.nodes.filter((node) => !staleNodes.includes(node));
+    await Promise.all(staleNodes.map((node) => cluster.stop(node)));
     const graces = await shortenGrace(operator, GRACE_SECONDS);
     let purgedEarly = 0;
     try {
-      await Promise.all(awake.map(disableHints));
+      await Promise.all(freshNodes.map(disableHints));
       progress('deleting and revoking while two nodes are down');
-      await users.end();
-      await control.end();
-      purgedEarly = await users.forget();
-      await Promise.all(awake.map(disableHints));
+      await users.remove();
+      await control.remove();
+      purgedEarly = await users.purgeDeleted();
+      await Promise.all(freshNodes.map(disableHints));
+      // Wait for twice the grace period plus the longest TTL, so that compaction can purge every tombstone.
       await realClock.pause(2000 * GRACE_SECONDS + LONGEST_MS);
       for (const keyspace of [...KEYSPACES, CONTROL]) {
         progress(`purging tombstones in ${keyspace}`);
-        await Promise.all(awake.map((node) => compact(node, keyspace)));
+        await Promise.all(freshNodes.map((node) => compact(node, keyspace)));
       }
     } finally {
       await graces.restore();
-      await Promise.all(awake.map(enableHints));
+      await Promise.all(freshNodes.map(enableHints));
     }
     progress('restarting the stale nodes');
-    await Promise.all(staleNodes.map((node) => ring.start(node)));
-    await ring.waitUntilAllUp();
+    await Promise.all(staleNodes.map((node) => cluster.start(node)));
+    await cluster.waitUntilAllUp();
 
-    const read = await readWithStaleNodes(context, { testbed, awake, operations: users.operations });
+    const read = await readWithStaleNodes(context, { testbed, freshNodes, operations: users.operations });
     progress('purging deleted accounts');
-    const purged = await users.forget();
+    const purged = await users.purgeDeleted();
     const findings = [
       ...read,
       ...(await checkFinalState(testbed, { operations: users.operations, when: 'after deleted accounts were purged' })),
       expectZero('deleted accounts that were purged while a replica had missed the deletion', purgedEarly),
       expectZero('deleted accounts that were not purged once all replicas were up', users.deleted().length - purged),
     ];
-    const returned = await control.returned();
+    const resurrectedRows = await control.countResurrected();
     await control.drop();
+    // The observed value of each finding starts with its number of violations.
     const broken = findings.reduce((sum, { found }) => sum + Number.parseInt(found, 10), 0);
     return {
       tried: `${accounts} accounts with sessions and tokens, deleted or revoked while one node per region was down past hints, tombstone grace and TTLs; read with and without the third node`,
@@ -118,8 +120,8 @@ export const zombie: Scenario = {
         {
           kind: 'safety',
           what: 'control rows, deleted only by tombstones, that reappeared',
-          found: `${returned} of ${CONTROL_ROWS}`,
-          holds: returned > 0,
+          found: `${resurrectedRows} of ${CONTROL_ROWS}`,
+          holds: resurrectedRows > 0,
         },
       ],
       value: broken,
@@ -130,7 +132,7 @@ export const zombie: Scenario = {
   },
 };
 
-interface PopulateOptions extends Pick<ScenarioEnvironment, 'shortClocks'> {
+interface PopulateOptions extends Pick<ScenarioEnvironment, 'shortTtlStore'> {
   readonly accounts: number;
   readonly name: string;
 }
@@ -139,10 +141,10 @@ interface PopulateOptions extends Pick<ScenarioEnvironment, 'shortClocks'> {
  * Creates accounts in groups of four: one is deleted, one gets a new password, one has its tokens revoked, and one is
  * unchanged.
  */
-function populate(testbed: Testbed, { accounts, name, shortClocks }: PopulateOptions) {
+function populate(testbed: Testbed, { accounts, name, shortTtlStore }: PopulateOptions) {
   const recorder = createRecorder(testbed.clock, name);
   const lives: {
-    person: SimulatedUser;
+    user: SimulatedUser;
     account: Parameters<typeof openSession>[1];
     sessions: string[];
     token: string;
@@ -152,43 +154,47 @@ function populate(testbed: Testbed, { accounts, name, shortClocks }: PopulateOpt
   return {
     operations: recorder.operations as readonly Operation[],
     deleted,
-    /** Purges the deleted accounts, as the janitor does after the backup retention. @returns how many were purged. */
-    forget: async () => {
+    /**
+     * Purges the deleted accounts, as the store's cleanup job does after the backup retention period.
+     * @returns the number of purged accounts.
+     */
+    purgeDeleted: async () => {
+      // Pretend that twice the retention period has passed.
       const now = Date.now() + 2000 * DELETED_ACCOUNT_SECONDS;
       let gone = 0;
-      await forEachConcurrent(deleted(), { atOnce: CONCURRENCY }, async ({ person, account: { normalizedEmail } }) => {
-        const { client } = await shortClocks(person.region.name);
+      await forEachConcurrent(deleted(), { atOnce: CONCURRENCY }, async ({ user, account: { normalizedEmail } }) => {
+        const { client } = await shortTtlStore(user.region.name);
         // Fails while a replica is down.
         if ((await catchUnavailable(purgeDeletedAccount(client, { normalizedEmail, now }))) === true) gone += 1;
       });
       return gone;
     },
-    begin: () =>
+    create: () =>
       forEachConcurrent(Array(accounts).keys(), { atOnce: CONCURRENCY }, async (number) => {
         const email = `${name}-${number}@example.org`;
-        const person: SimulatedUser = {
+        const user: SimulatedUser = {
           region: testbed.random.pick(testbed.regions),
           recorder,
           testbed,
           requester: { clientAddress: email },
         };
-        const { account } = await createAccount(person, { email, replacesUid: undefined });
-        const sessions = [await openSession(person, account), await openSession(person, account)];
-        lives.push({ person, account, sessions, token: await openToken(person, account, kind) });
+        const { account } = await createAccount(user, { email, replacesUid: undefined });
+        const sessions = [await openSession(user, account), await openSession(user, account)];
+        lives.push({ user, account, sessions, token: await openToken(user, account, kind) });
       }),
-    end: async () => {
+    remove: async () => {
       await forEachConcurrent(
         lives.entries(),
         { atOnce: CONCURRENCY },
-        async ([number, { person, account, sessions, token }]) => {
+        async ([number, { user, account, sessions, token }]) => {
           // Delete with scaled TTLs, which expire before the stale nodes return. Only accounts need this: sessions and
           // tokens expire before their revocation markers.
-          const { store } = await shortClocks(person.region.name);
-          if (number % 4 === 0) await deleteAccount({ ...person, region: { ...person.region, store } }, account);
-          if (number % 4 === 1) await setPassword(person, account);
+          const { store } = await shortTtlStore(user.region.name);
+          if (number % 4 === 0) await deleteAccount({ ...user, region: { ...user.region, store } }, account);
+          if (number % 4 === 1) await setPassword(user, account);
           if (number % 4 !== 2) return;
-          for (const storedId of sessions) await endSession(person, storedId);
-          await takeToken(person, kind, token);
+          for (const storedId of sessions) await endSession(user, storedId);
+          await takeToken(user, kind, token);
         },
       );
     },
@@ -197,21 +203,26 @@ function populate(testbed: Testbed, { accounts, name, shortClocks }: PopulateOpt
 
 /** Reads everything twice: while every quorum must include a stale node, and with all nodes up. */
 async function readWithStaleNodes(
-  { environment: { ring, regions }, progress }: ScenarioContext,
-  { testbed, awake, operations }: { testbed: Testbed; awake: readonly TestNode[]; operations: readonly Operation[] },
+  { environment: { cluster, regions }, progress }: ScenarioContext,
+  {
+    testbed,
+    freshNodes,
+    operations,
+  }: { testbed: Testbed; freshNodes: readonly TestNode[]; operations: readonly Operation[] },
 ): Promise<readonly Finding[]> {
-  const third = regions.flatMap((region) => awake.filter(({ dataCentre }) => dataCentre === region).slice(0, 1));
+  // Taking one up-to-date node per region offline forces every quorum to include the stale node.
+  const third = regions.flatMap((region) => freshNodes.filter(({ dataCentre }) => dataCentre === region).slice(0, 1));
   const read = (when: string) => {
     progress(`reading all data ${when}`);
     return checkFinalState(testbed, { operations, when });
   };
   const readAlone = async () => {
     await Promise.all(third.map(takeOffline));
-    await untilUnreachable(third, { by: ring.nodes.filter((node) => !third.includes(node)) });
+    await untilUnreachable(third, { by: cluster.nodes.filter((node) => !third.includes(node)) });
     return read('with one other node in each region');
   };
   const alone = await readAlone().finally(() => Promise.all(third.map(bringOnline)));
-  await ring.waitUntilAllUp();
+  await cluster.waitUntilAllUp();
   return [...alone, ...(await read('with all nodes'))];
 }
 
@@ -231,9 +242,9 @@ async function checkFinalState(
 }
 
 /** Creates the control rows. */
-async function makeControl(ring: TestCluster, operator: Operator) {
-  const replicas = ring.description.regions.map(({ name, replicationFactor }) => [name, replicationFactor] as const);
-  await changeSchema(ring.description, [
+async function makeControl(cluster: TestCluster, operator: Operator) {
+  const replicas = cluster.description.regions.map(({ name, replicationFactor }) => [name, replicationFactor] as const);
+  await changeSchema(cluster.description, [
     `CREATE KEYSPACE IF NOT EXISTS ${CONTROL} WITH replication = ${dataCentresClause(Object.fromEntries(replicas))}`,
     `CREATE TABLE IF NOT EXISTS ${CONTROL}.rows (id int PRIMARY KEY, value text) WITH gc_grace_seconds = ${GRACE_SECONDS}`,
   ]);
@@ -242,8 +253,8 @@ async function makeControl(ring: TestCluster, operator: Operator) {
   };
   await each(`INSERT INTO ${CONTROL}.rows (id, value) VALUES (?, ?)`, (id) => [id, 'there']);
   return {
-    end: () => each(`DELETE FROM ${CONTROL}.rows WHERE id = ?`, (id) => [id]),
-    returned: async () => {
+    remove: () => each(`DELETE FROM ${CONTROL}.rows WHERE id = ?`, (id) => [id]),
+    countResurrected: async () => {
       const found = new Set<number>();
       for (let id = 0; id < CONTROL_ROWS; id += 1) {
         const rows = await operator.execute(`SELECT id FROM ${CONTROL}.rows WHERE id = ?`, [id]);

@@ -1,4 +1,4 @@
-/** HTTP clients for the test services, and helpers that classify and retry their requests. */
+/** HTTP clients for the services in fault-injection tests, and helpers that classify and retry their requests. */
 
 import { randomBytes } from 'node:crypto';
 import { type AccountsClient, createAccountsClient } from '../../../app/client/client.ts';
@@ -14,17 +14,20 @@ const REQUEST_TIMEOUT_MS = 15_000;
 const ERRNO_UNAVAILABLE = 201;
 const ERRNO_EXISTS = 101;
 
-/** The outcome of a request. `unavailable` is a 503, and `unreachable` is no response. */
+/**
+ * The outcome of a request: a success (`served`), a 503 (`unavailable`), any other error response (`refused`), or no
+ * response (`unreachable`).
+ */
 export type RequestOutcome = 'served' | 'refused' | 'unavailable' | 'unreachable';
 
 export interface RequestResult<Value> {
-  readonly ending: RequestOutcome;
+  readonly outcome: RequestOutcome;
   /** The errno of an error response. */
   readonly errno: number | undefined;
   readonly value: Value | undefined;
   /** Latency. */
   readonly ms: number;
-  readonly askedAt: number;
+  readonly sentAt: number;
 }
 
 /** A client of one region's services, which never retries. */
@@ -64,13 +67,13 @@ export async function beginPasswordChange(
 }
 
 export async function observeRequest<Value>(send: () => Promise<Value>): Promise<RequestResult<Value>> {
-  const askedAt = realClock.now();
-  const toResult = (ending: RequestOutcome, rest: { value?: Value; errno?: number } = {}): RequestResult<Value> => ({
-    ending,
+  const sentAt = realClock.now();
+  const toResult = (outcome: RequestOutcome, rest: { value?: Value; errno?: number } = {}): RequestResult<Value> => ({
+    outcome,
     errno: rest.errno,
     value: rest.value,
-    ms: realClock.now() - askedAt,
-    askedAt,
+    ms: realClock.now() - sentAt,
+    sentAt,
   });
   try {
     return toResult('served', { value: await send() });
@@ -85,12 +88,12 @@ export async function observeRequest<Value>(send: () => Promise<Value>): Promise
 
 /**
  * Retries a setup request while the services are unavailable.
- * @param repeated handles a failed request that was applied anyway: if a retry is rejected with `errno`, `instead` runs
- * in its place.
+ * @param repeated handles an attempt that failed but was applied anyway. If a retry is rejected with its `errno`, the
+ * result comes from its `fallback`.
  */
 export async function retryRequest<Value>(
   send: () => Promise<Value>,
-  repeated?: { readonly errno: number; readonly instead: () => Promise<Value> },
+  repeated?: { readonly errno: number; readonly fallback: () => Promise<Value> },
 ): Promise<Value> {
   const deadline = realClock.now() + 60_000;
   for (let attempt = 1; ; attempt += 1) {
@@ -98,7 +101,7 @@ export async function retryRequest<Value>(
       return await send();
     } catch (error) {
       const errno = error instanceof AccountsError ? error.errno : undefined;
-      if (repeated !== undefined && attempt > 1 && errno === repeated.errno) return retryRequest(repeated.instead);
+      if (repeated !== undefined && attempt > 1 && errno === repeated.errno) return retryRequest(repeated.fallback);
       const isTransient = error instanceof NetworkError || errno === ERRNO_UNAVAILABLE;
       if (!isTransient || realClock.now() > deadline) throw error;
       await realClock.pause(250);
@@ -106,13 +109,13 @@ export async function retryRequest<Value>(
   }
 }
 
-/** Signs up, with retries. */
+/** Signs up, with retries. Logs in if an earlier attempt has already created the account. */
 export function retryAccountRequest(
   client: AccountsClient,
   account: { readonly email: string; readonly password: string; readonly preVerified?: boolean },
 ): Promise<{ readonly uid: string; readonly sessionToken: string }> {
   return retryRequest<{ readonly uid: string; readonly sessionToken: string }>(() => client.createAccount(account), {
     errno: ERRNO_EXISTS,
-    instead: () => client.login(account),
+    fallback: () => client.login(account),
   });
 }

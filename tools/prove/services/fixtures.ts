@@ -1,4 +1,4 @@
-/** Creates the fixtures that the operations of the failure matrix need, before a fault is injected. */
+/** Creates the accounts, tokens and codes that the region failure tests need, before a fault is injected. */
 
 import type { AccountsClient } from '../../../app/client/client.ts';
 import { retryAccountRequest, retryRequest } from './client.ts';
@@ -11,24 +11,29 @@ const ERRNO_WRONG_PASSWORD = 103;
 const ERRNO_INVALID_TOKEN = 110;
 const ERRNO_LOCKED = 121;
 
-/** Accounts, tokens and codes. Operations that consume one each have their own. */
+/**
+ * The fixtures for one case of the failure matrix (`cases.ts`). Each destructive operation has a separate account or
+ * token.
+ */
 export interface MatrixFixtures {
   /** Makes the emails of this fixture set unique. */
   readonly key: string;
-  readonly steady: Account;
-  /** A second session of the steady account. */
+  readonly unchanged: Account;
+  /** A second session of the `unchanged` account, for the sign-out operation. */
   readonly spareToken: string;
   readonly keyFetchToken: string;
   readonly unwrapBkey: Uint8Array;
   readonly unverified: Account & { readonly code: string };
-  readonly changing: Account;
-  readonly forgetful: Account & { readonly forgotToken: string; readonly code: string };
-  readonly resetting: Account & { readonly accountResetToken: string };
-  readonly doomed: Account;
-  readonly lockable: Account;
+  readonly toChangePassword: Account;
+  readonly withResetCode: Account & { readonly forgotToken: string; readonly code: string };
+  readonly withResetToken: Account & { readonly accountResetToken: string };
+  readonly toDelete: Account;
+  readonly toLock: Account;
   readonly locked: Account & { readonly code: string };
   readonly signedOutToken: string;
+  /** A session token from before a password change. */
   readonly outdatedToken: string;
+  /** A valid password reset token, which the test submits with a wrong code. */
   readonly wrongForgotToken: string;
 }
 
@@ -45,28 +50,38 @@ export async function createMatrixFixtures(
   key: string,
 ): Promise<MatrixFixtures> {
   const account = (name: string) => makeAccount(client, `${name}-${key}@example.org`);
-  const [steady, unverified, changing, forgetful, resetting, doomed, lockable, locked, outdated, guesser] =
-    await Promise.all([
-      account('steady'),
-      makeUnverified(services, client, `unverified-${key}@example.org`),
-      account('changing'),
-      account('forgetful'),
-      account('resetting'),
-      account('doomed'),
-      account('lockable'),
-      account('locked'),
-      account('outdated'),
-      account('guesser'),
-    ]);
+  const [
+    unchanged,
+    unverified,
+    toChangePassword,
+    withResetCode,
+    withResetToken,
+    toDelete,
+    toLock,
+    locked,
+    outdated,
+    guesser,
+  ] = await Promise.all([
+    account('steady'),
+    makeUnverified(services, client, `unverified-${key}@example.org`),
+    account('changing'),
+    account('forgetful'),
+    account('resetting'),
+    account('doomed'),
+    account('lockable'),
+    account('locked'),
+    account('outdated'),
+    account('guesser'),
+  ]);
   const login = ({ email }: Account, keys = false) =>
     retryRequest(() => client.login({ email, password: PASSWORD, keys }));
   const [spare, signedOut, forgotten, accountResetToken, unlockCode, guessable] = await Promise.all([
-    login(steady, true),
-    login(steady),
-    requestForgotCode(services, client, forgetful.email),
+    login(unchanged, true),
+    login(unchanged),
+    requestForgotCode(services, client, withResetCode.email),
     // A failed request may have consumed the code, so each retry requests a new one.
     retryRequest(async () => {
-      const { forgotToken, code } = await requestForgotCode(services, client, resetting.email);
+      const { forgotToken, code } = await requestForgotCode(services, client, withResetToken.email);
       return client.verifyForgotCode(forgotToken, code);
     }),
     lock(services, client, locked),
@@ -74,24 +89,24 @@ export async function createMatrixFixtures(
   ]);
   await retryRequest(() => client.destroySession(signedOut.sessionToken), {
     errno: ERRNO_INVALID_TOKEN,
-    instead: async () => undefined,
+    fallback: async () => undefined,
   });
   await retryRequest(
     () => client.changePassword({ email: outdated.email, oldPassword: PASSWORD, newPassword: NEXT_PASSWORD }),
-    { errno: ERRNO_WRONG_PASSWORD, instead: () => client.login({ email: outdated.email, password: NEXT_PASSWORD }) },
+    { errno: ERRNO_WRONG_PASSWORD, fallback: () => client.login({ email: outdated.email, password: NEXT_PASSWORD }) },
   );
   return {
     key,
-    steady,
+    unchanged,
     spareToken: spare.sessionToken,
     keyFetchToken: spare.keyFetchToken ?? '',
     unwrapBkey: spare.unwrapBkey,
     unverified,
-    changing,
-    forgetful: { ...forgetful, ...forgotten },
-    resetting: { ...resetting, accountResetToken },
-    doomed,
-    lockable,
+    toChangePassword,
+    withResetCode: { ...withResetCode, ...forgotten },
+    withResetToken: { ...withResetToken, accountResetToken },
+    toDelete,
+    toLock,
     locked: { ...locked, code: unlockCode },
     signedOutToken: signedOut.sessionToken,
     outdatedToken: outdated.sessionToken,
@@ -123,7 +138,7 @@ async function lock(
 ): Promise<string> {
   await retryRequest(() => client.lockAccount({ email, password: PASSWORD }), {
     errno: ERRNO_LOCKED,
-    instead: async () => undefined,
+    fallback: async () => undefined,
   });
   await retryRequest(() => client.sendUnlockCode(email));
   const mail = await lastMailOf(mailUrl, email);

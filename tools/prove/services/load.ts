@@ -1,4 +1,7 @@
-/** Steady background load in both regions during a fault: status polls, logins and certificate signing. */
+/**
+ * Generates steady background load in both regions during a fault-injection test: status polls, logins and certificate
+ * signing.
+ */
 
 import type { AccountsClient, BrowserIdPublicKey } from '../../../app/client/client.ts';
 import { deriveTokenKeys } from '../../../app/client/onepw.ts';
@@ -12,7 +15,10 @@ const CLIENTS_PER_REGION = 5;
 const REQUESTS_PER_SECOND = 10;
 /** New requests are skipped while this many are in flight. */
 const IN_FLIGHT_MAX = 50;
-/** Tolerated failure rate with all dependencies up. Seven Cassandra nodes overload a two-core host. */
+/**
+ * The share of requests that may fail even when all their dependencies are up, because seven Cassandra nodes overload a
+ * two-core host.
+ */
 export const FAILED_SHARE_MAX = 0.005;
 const PUBLIC_KEY: BrowserIdPublicKey = { algorithm: 'RS', n: '1'.repeat(617), e: '65537' };
 /** The request mix, per ten requests. */
@@ -20,35 +26,41 @@ const KINDS = [...Array<'poll'>(7).fill('poll'), ...Array<'login'>(2).fill('logi
 
 interface LoadResult extends Omit<RequestResult<unknown>, 'value'> {
   readonly kind: (typeof KINDS)[number];
-  /** The client's home region, and the region that received the request. */
+  /** The region in which the client started. `targetRegion` differs from it after a failover. */
   readonly home: string;
-  readonly asked: string;
+  readonly targetRegion: string;
 }
 
 export interface Load {
-  readonly answers: readonly LoadResult[];
+  readonly results: readonly LoadResult[];
   /** The sessions that logins created. */
-  readonly opened: readonly { readonly storedId: string; readonly region: string; readonly at: number }[];
+  readonly createdSessions: readonly { readonly storedId: string; readonly region: string; readonly at: number }[];
   stop(): Promise<void>;
 }
 
 interface LoadUser {
   readonly home: string;
-  asked: string;
+  targetRegion: string;
   readonly email: string;
   readonly sessionToken: string;
   readonly client: AccountsClient;
 }
 
 /**
- * @param options `elsewhere` returns the failover region after an outage error. Without it, clients do not fail over.
+ * Creates the users and starts sending requests.
+ * @param options `failoverRegion` returns the region that a client switches to after a 503 or a network error. By
+ * default, clients do not fail over.
  */
 export async function startLoad(
   services: Services,
-  { regions, name, elsewhere }: { regions: readonly string[]; name: string; elsewhere?: (region: string) => string },
+  {
+    regions,
+    name,
+    failoverRegion,
+  }: { regions: readonly string[]; name: string; failoverRegion?: (region: string) => string },
 ): Promise<Load> {
-  const answers: LoadResult[] = [];
-  const opened: { storedId: string; region: string; at: number }[] = [];
+  const results: LoadResult[] = [];
+  const createdSessions: { storedId: string; region: string; at: number }[] = [];
   const users = await Promise.all(
     regions.flatMap((home) =>
       Array.from({ length: CLIENTS_PER_REGION }, (_, number) =>
@@ -59,15 +71,21 @@ export async function startLoad(
   let inFlight = 0;
   const send = async (user: LoadUser, kind: LoadResult['kind']) => {
     inFlight += 1;
-    const { asked, home } = user;
+    const { targetRegion, home } = user;
     const { value, ...result } = await observeRequest(() => request(user, kind));
     inFlight -= 1;
-    answers.push({ ...result, kind, home, asked });
+    results.push({ ...result, kind, home, targetRegion });
+    // Only a login returns a value.
     if (typeof value === 'object')
-      opened.push({ storedId: storedIdOf('sessionToken', value.sessionToken), region: asked, at: result.askedAt });
-    const isDown = result.ending === 'unavailable' || result.ending === 'unreachable';
+      createdSessions.push({
+        storedId: storedIdOf('sessionToken', value.sessionToken),
+        region: targetRegion,
+        at: result.sentAt,
+      });
+    const isDown = result.outcome === 'unavailable' || result.outcome === 'unreachable';
     // Fail over only once, even if several pending requests fail.
-    if (isDown && elsewhere !== undefined && user.asked === asked) user.asked = elsewhere(asked);
+    if (isDown && failoverRegion !== undefined && user.targetRegion === targetRegion)
+      user.targetRegion = failoverRegion(targetRegion);
   };
   const pending = new Set<Promise<void>>();
   let tick = 0;
@@ -83,8 +101,8 @@ export async function startLoad(
     1000 / (REQUESTS_PER_SECOND * regions.length),
   );
   return {
-    answers,
-    opened,
+    results,
+    createdSessions,
     stop: async () => {
       clearInterval(timer);
       await Promise.all(pending);
@@ -94,8 +112,8 @@ export async function startLoad(
 
 async function createUser(services: Services, home: string, name: string): Promise<LoadUser> {
   const email = `${name}@example.org`;
-  const user = { home, asked: home };
-  const client = clientOf(() => services.urlOf(user.asked));
+  const user = { home, targetRegion: home };
+  const client = clientOf(() => services.urlOf(user.targetRegion));
   const { sessionToken } = await retryAccountRequest(client, { email, password: PASSWORD, preVerified: true });
   return Object.assign(user, { email, sessionToken, client });
 }
@@ -117,28 +135,30 @@ export function storedIdOf(kind: 'sessionToken' | 'keyFetchToken', token: string
 }
 
 export interface LoadSummary {
+  /** The number of requests sent. */
   readonly asked: number;
   readonly failed: number;
   /** Counts of failed requests by outcome. */
   readonly endings: Readonly<Record<string, number>>;
+  /** The highest latency. */
   readonly msMax: number;
 }
 
 /** Summarizes the requests that started within an interval. */
 export function summarizeLoad(
-  { answers }: Load,
+  { results }: Load,
   { from, to }: { from: number; to: number },
   home?: string,
 ): LoadSummary {
-  const within = answers.filter(
-    (one) => one.askedAt >= from && one.askedAt < to && (home === undefined || one.home === home),
+  const inInterval = results.filter(
+    (one) => one.sentAt >= from && one.sentAt < to && (home === undefined || one.home === home),
   );
-  const failed = within.filter(({ ending }) => ending !== 'served');
-  const endings = Map.groupBy(failed, ({ kind, ending, errno }) => `${kind} ${ending} ${errno ?? ''}`.trim());
+  const failed = inInterval.filter(({ outcome }) => outcome !== 'served');
+  const endings = Map.groupBy(failed, ({ kind, outcome, errno }) => `${kind} ${outcome} ${errno ?? ''}`.trim());
   return {
-    asked: within.length,
+    asked: inInterval.length,
     failed: failed.length,
-    endings: Object.fromEntries([...endings].map(([ending, all]) => [ending, all.length])),
-    msMax: Math.round(Math.max(0, ...within.map(({ ms }) => ms))),
+    endings: Object.fromEntries([...endings].map(([outcome, all]) => [outcome, all.length])),
+    msMax: Math.round(Math.max(0, ...inInterval.map(({ ms }) => ms))),
   };
 }

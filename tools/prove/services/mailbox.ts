@@ -1,4 +1,4 @@
-/** Reads emails from the mail sink over HTTP, as existing client test suites do. */
+/** Reads emails over HTTP from the mail sink, the local SMTP server that captures them in tests. */
 
 export interface ReceivedMail {
   readonly headers: Readonly<Record<string, string>>;

@@ -1,4 +1,7 @@
-/** The client requests for each operation of the failure matrix. */
+/**
+ * The client requests for each operation in the region failure matrix (`cases.ts`). The keys are the operation names in
+ * the JSON report.
+ */
 
 import { randomBytes } from 'node:crypto';
 import type { AccountsClient, BrowserIdPublicKey } from '../../../app/client/client.ts';
@@ -9,8 +12,8 @@ import { type MatrixFixtures, PASSWORD } from './fixtures.ts';
 
 interface RequestDeps {
   readonly client: AccountsClient;
-  readonly material: MatrixFixtures;
-  /** A dbwriter store, for operations that have no route. */
+  readonly fixtures: MatrixFixtures;
+  /** Direct access to the store, for operations that have no HTTP route. */
   readonly store: AccountStore;
   /** Starts a password change without finishing it. */
   readonly beginChange: (account: { email: string; password: string }) => Promise<void>;
@@ -28,62 +31,60 @@ const CODE_BYTES = 16;
 
 const random = (bytes: number) => randomBytes(bytes).toString('hex');
 
-/**
- * The requests of each operation. An expected rejection is thrown, so such an operation fails the test if it resolves.
- */
+/** Sends the requests of each operation. An operation named "be refused: ..." is expected to throw the API's error. */
 export const OPERATION_REQUESTS: Readonly<Record<OperationName, OperationRequest>> = {
-  'poll the status of session and e-mail': async ({ client, material: { steady } }) => {
-    await client.emailStatus(steady.sessionToken);
-    await client.sessionStatus(steady.sessionToken);
+  'poll the status of session and e-mail': async ({ client, fixtures: { unchanged } }) => {
+    await client.emailStatus(unchanged.sessionToken);
+    await client.sessionStatus(unchanged.sessionToken);
   },
-  'sign a certificate': ({ client, material: { steady } }) =>
-    client.signCertificate(steady.sessionToken, { publicKey: PUBLIC_KEY, durationMs: HOUR_MS }),
-  'log in': ({ client, material: { steady } }) => client.login({ email: steady.email, password: PASSWORD }),
-  'sign out': ({ client, material: { spareToken } }) => client.destroySession(spareToken),
-  'fetch keys, once': ({ client, material: { keyFetchToken, unwrapBkey } }) =>
+  'sign a certificate': ({ client, fixtures: { unchanged } }) =>
+    client.signCertificate(unchanged.sessionToken, { publicKey: PUBLIC_KEY, durationMs: HOUR_MS }),
+  'log in': ({ client, fixtures: { unchanged } }) => client.login({ email: unchanged.email, password: PASSWORD }),
+  'sign out': ({ client, fixtures: { spareToken } }) => client.destroySession(spareToken),
+  'fetch keys, once': ({ client, fixtures: { keyFetchToken, unwrapBkey } }) =>
     client.fetchKeys({ keyFetchToken, unwrapBkey }),
-  'register, change, list and destroy a device': async ({ client, material: { steady } }) => {
-    const { sessionToken } = await client.login({ email: steady.email, password: PASSWORD });
+  'register, change, list and destroy a device': async ({ client, fixtures: { unchanged } }) => {
+    const { sessionToken } = await client.login({ email: unchanged.email, password: PASSWORD });
     const { id } = await client.putDevice(sessionToken, { name: 'device', type: 'desktop' });
     await client.putDevice(sessionToken, { id, name: 'another name' });
-    await client.devices(steady.sessionToken);
-    await client.destroyDevice(steady.sessionToken, id);
+    await client.devices(unchanged.sessionToken);
+    await client.destroyDevice(unchanged.sessionToken, id);
   },
-  'begin a password change': ({ beginChange, material: { steady } }) =>
-    beginChange({ email: steady.email, password: PASSWORD }),
-  'have a code mailed for a forgotten password': ({ client, material: { steady } }) =>
-    client.sendForgotCode(steady.email),
-  'count towards an abuse limit': async ({ store, material: { key } }) => {
+  'begin a password change': ({ beginChange, fixtures: { unchanged } }) =>
+    beginChange({ email: unchanged.email, password: PASSWORD }),
+  'have a code mailed for a forgotten password': ({ client, fixtures: { unchanged } }) =>
+    client.sendForgotCode(unchanged.email),
+  'count towards an abuse limit': async ({ store, fixtures: { key } }) => {
     const now = Date.now();
     const record = { hits: 1, windowStartedAt: now, blockedUntil: 0, expiresAt: now + HOUR_MS };
     await store.changeLimit(`limit-${key}`, { now, change: () => record });
   },
   'read the feed of events': ({ store }) => store.eventsAfter(undefined, 10),
   'start a service': ({ startStore }) => startStore(),
-  'sign up': ({ client, material }) => client.createAccount({ email: newEmail(material), password: PASSWORD }),
-  'verify an e-mail': ({ client, material: { unverified } }) => client.verifyEmail(unverified),
-  'finish a password change': ({ client, material: { changing } }) =>
-    client.changePassword({ email: changing.email, oldPassword: PASSWORD, newPassword: 'a later password' }),
-  'trade a mailed code for the right to reset': ({ client, material: { forgetful } }) =>
-    client.verifyForgotCode(forgetful.forgotToken, forgetful.code),
-  'reset a password': ({ client, material: { resetting } }) =>
-    client.resetAccount({ ...resetting, newPassword: 'a later password' }),
-  'lock an account': ({ client, material: { lockable } }) =>
-    client.lockAccount({ email: lockable.email, password: PASSWORD }),
-  'unlock an account': ({ client, material: { locked } }) => client.unlockAccount(locked),
-  'delete an account': ({ client, material: { doomed } }) =>
-    client.destroyAccount({ email: doomed.email, password: PASSWORD }),
-  'be refused: an e-mail that a verified account has': ({ client, material: { steady } }) =>
-    client.createAccount({ email: steady.email, password: PASSWORD }),
-  'be refused: a session that was signed out': ({ client, material: { signedOutToken } }) =>
+  'sign up': ({ client, fixtures }) => client.createAccount({ email: newEmail(fixtures), password: PASSWORD }),
+  'verify an e-mail': ({ client, fixtures: { unverified } }) => client.verifyEmail(unverified),
+  'finish a password change': ({ client, fixtures: { toChangePassword } }) =>
+    client.changePassword({ email: toChangePassword.email, oldPassword: PASSWORD, newPassword: 'a later password' }),
+  'trade a mailed code for the right to reset': ({ client, fixtures: { withResetCode } }) =>
+    client.verifyForgotCode(withResetCode.forgotToken, withResetCode.code),
+  'reset a password': ({ client, fixtures: { withResetToken } }) =>
+    client.resetAccount({ ...withResetToken, newPassword: 'a later password' }),
+  'lock an account': ({ client, fixtures: { toLock } }) =>
+    client.lockAccount({ email: toLock.email, password: PASSWORD }),
+  'unlock an account': ({ client, fixtures: { locked } }) => client.unlockAccount(locked),
+  'delete an account': ({ client, fixtures: { toDelete } }) =>
+    client.destroyAccount({ email: toDelete.email, password: PASSWORD }),
+  'be refused: an e-mail that a verified account has': ({ client, fixtures: { unchanged } }) =>
+    client.createAccount({ email: unchanged.email, password: PASSWORD }),
+  'be refused: a session that was signed out': ({ client, fixtures: { signedOutToken } }) =>
     client.sessionStatus(signedOutToken),
-  'be refused: a session from before a password change': ({ client, material: { outdatedToken } }) =>
+  'be refused: a session from before a password change': ({ client, fixtures: { outdatedToken } }) =>
     client.sessionStatus(outdatedToken),
-  'be refused: a wrong code of a mail': ({ client, material: { wrongForgotToken } }) =>
+  'be refused: a wrong code of a mail': ({ client, fixtures: { wrongForgotToken } }) =>
     client.verifyForgotCode(wrongForgotToken, random(CODE_BYTES)),
-  'be refused: a wrong password': ({ client, material: { steady } }) =>
-    client.login({ email: steady.email, password: 'not the password' }),
-  'be refused: an e-mail that nobody has': ({ client, material: { key } }) =>
+  'be refused: a wrong password': ({ client, fixtures: { unchanged } }) =>
+    client.login({ email: unchanged.email, password: 'not the password' }),
+  'be refused: an e-mail that nobody has': ({ client, fixtures: { key } }) =>
     client.login({ email: `nobody-${key}@example.org`, password: PASSWORD }),
   'be refused: a token that this region does not know': ({ client }) => client.sessionStatus(random(TOKEN_BYTES)),
   'be refused: a uid that this region does not know': ({ client }) =>

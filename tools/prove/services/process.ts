@@ -22,7 +22,7 @@ interface ServiceProcessOptions {
   /** Relative to the project root. */
   readonly program: string;
   readonly settings: Readonly<Record<string, string | number | boolean>>;
-  /** Returns 200 once the process and its store are healthy. */
+  /** A URL that responds with 200 once the process and its store are healthy. */
   readonly probeUrl: string;
   /** The file descriptor for stdout and stderr. */
   readonly log: number;

@@ -1,6 +1,6 @@
 /**
- * Runs the services on loopback against the test cluster: a dbwriter and a webhead per region, and a shared keysigner
- * and mail sink.
+ * Runs the services for fault-injection tests on loopback, against the test cluster. Each region has a webhead (the
+ * public API) and a dbwriter. The regions share one keysigner and one mail sink.
  */
 
 import { closeSync, openSync } from 'node:fs';
@@ -37,7 +37,7 @@ const PROGRAMS: Readonly<Record<Role['name'], string>> = {
   syncstorage: 'app/services/syncstorage/main.ts',
 };
 
-export async function startServices(ring: TestCluster, regions: readonly string[]): Promise<Services> {
+export async function startServices(cluster: TestCluster, regions: readonly string[]): Promise<Services> {
   const folder = await mkdtemp(join(tmpdir(), 'picl-idp-prove-'));
   const data = await openDataFolder(join(folder, 'data'));
   buildPages({ root: ROOT, folder: join(folder, 'pages') });
@@ -49,7 +49,7 @@ export async function startServices(ring: TestCluster, regions: readonly string[
     serviceProcess({ program: PROGRAMS[name], settings, probeUrl: heartbeatUrl, log });
   for (const region of regions) {
     const ports = { ...shared, ...(await findPorts({ dbwriter: 0, webhead: 0 })) };
-    const roles = planRegion({ ring, region, ports, data, folder });
+    const roles = planRegion({ cluster, region, ports, data, folder });
     const isShared = ({ name }: Role) => name === 'mail-sink' || name === 'keysigner';
     if (processes.size === 0) processes.set('all regions', roles.filter(isShared).map(start));
     processes.set(region, roles.filter((role) => !isShared(role)).map(start));

@@ -1,4 +1,7 @@
-/** Service settings for fault-injection tests: the box's settings, with a region of the test cluster as the store. */
+/**
+ * Service settings for fault-injection tests. They are the settings of a box (the single-host deployment), with one
+ * region of the Cassandra test cluster as the store.
+ */
 
 import type { DataFolder } from '../../../app/box/data-folder.ts';
 import { readBox } from '../../../app/box/options.ts';
@@ -20,16 +23,16 @@ const ownSettings = (
     DBWRITER_JOURNAL: description.regions.find(({ name }) => name === region)?.journal ?? '',
   },
   webhead: {
-    // The deployed value, so that a 503 is as prompt as on AWS.
+    // Use the production timeout for calls to other services, so that a 503 arrives as quickly as on AWS.
     WEBHEAD_CALL_MS_MAX: '2500',
-    // Password hashing is tested elsewhere, and would take CPU from Cassandra.
+    // Version 0 skips the expensive password hash, which is tested elsewhere and would take CPU time from Cassandra.
     WEBHEAD_VERIFIER_VERSION: '0',
     WEBHEAD_STRETCHER_WAITING_MAX: '1000',
   },
 });
 
 interface RegionOptions {
-  readonly ring: TestCluster;
+  readonly cluster: TestCluster;
   readonly region: string;
   readonly ports: BoxPorts;
   readonly data: DataFolder;
@@ -37,11 +40,11 @@ interface RegionOptions {
   readonly folder: string;
 }
 
-export function planRegion({ ring, region, folder, ...options }: RegionOptions): readonly Role[] {
+export function planRegion({ cluster, region, folder, ...options }: RegionOptions): readonly Role[] {
   const parameters = ['--data', folder, '--public-url', PUBLIC_URL, '--processes', '1'];
   const box = readBox({ parameters, environment: {} });
-  const { roles } = planBox(box, { ...options, release: folder, ring: ring.access(region) });
-  const own = ownSettings(region, ring);
+  const { roles } = planBox(box, { ...options, release: folder, ring: cluster.access(region) });
+  const own = ownSettings(region, cluster);
   // No scenario calls the token server.
   return roles
     .filter(({ name }) => name !== 'tokenserver')

@@ -1,4 +1,7 @@
-/** A workload in which sign-ups for one email race from every region, some of them against a verification. */
+/**
+ * A workload for fault-injection tests, in which every region concurrently tries to sign up (claim) the same email
+ * address.
+ */
 
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import type { Operation } from '../history/history.ts';
@@ -6,12 +9,14 @@ import { createAccount, deleteAccount, readAccount, type SimulatedUser, verify }
 import { createRecorder } from './recorder.ts';
 import type { Testbed, TestbedRegion } from './testbed.ts';
 
-/** Racers start within this window, which is shorter than an LWT. */
+/** Competing sign-ups start within this window. An LWT takes longer, so they overlap. */
 const START_SPREAD_MS = 20;
 const RACERS_PER_REGION_MAX = 2;
 /**
- * The kinds of race, in rotation: for a free email, replacing an unverified account, against a verification, and
- * against a deletion.
+ * The kinds of race, used in rotation.
+ * `free`: all clients sign up for an unused address.
+ * `replaced`: each client replaces any unverified account that it finds.
+ * `verified`, `deleted`: like `replaced`, but each client then verifies or deletes its account.
  */
 const KINDS = ['free', 'replaced', 'verified', 'deleted'] as const;
 
@@ -21,15 +26,18 @@ interface ClaimRaces {
   readonly creates: number;
 }
 
-/** Runs one race per email. @param options `goesOn` is called before each race, with the number of creates so far. */
+/**
+ * Runs one race per email address.
+ * @param options `shouldContinue` is called before each race, with the number of sign-ups so far.
+ */
 export async function raceForClaims(
   testbed: Testbed,
-  { atOnce, name, goesOn }: { atOnce: number; name: string; goesOn: (creates: number) => boolean },
+  { atOnce, name, shouldContinue }: { atOnce: number; name: string; shouldContinue: (creates: number) => boolean },
 ): Promise<ClaimRaces> {
   const recorder = createRecorder(testbed.clock, name);
   let [emails, creates] = [0, 0];
   function* nextEmails() {
-    while (goesOn(creates)) {
+    while (shouldContinue(creates)) {
       const kind = KINDS[emails % KINDS.length] ?? 'free';
       const racersPerRegion = 1 + (emails % RACERS_PER_REGION_MAX);
       emails += 1;

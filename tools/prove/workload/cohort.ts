@@ -1,6 +1,6 @@
 /**
- * A cohort of simulated users who sign up in the same year. Some later delete their account, change their password or
- * sign out.
+ * A cohort of simulated users who sign up in the same year of the `years` fault-injection scenario. Some later delete
+ * their account, change their password or sign out.
  */
 
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
@@ -20,8 +20,8 @@ const FATES = ['leaves', 'changes password', 'signs out', 'comes often', 'never 
 const CONCURRENCY = 4;
 
 export interface CohortUser {
-  readonly fate: (typeof FATES)[number];
-  readonly person: SimulatedUser;
+  readonly behavior: (typeof FATES)[number];
+  readonly user: SimulatedUser;
   readonly account: Parameters<typeof openSession>[1];
   /** The session's stored id. */
   readonly session: string;
@@ -30,39 +30,42 @@ export interface CohortUser {
 /** Creates a cohort, and returns the users whose account and session were acknowledged. */
 export async function makeCohort(
   testbed: Testbed,
-  { name, ofEachFate, recorder }: { name: string; ofEachFate: number; recorder: Recorder },
+  { name, usersPerBehavior, recorder }: { name: string; usersPerBehavior: number; recorder: Recorder },
 ): Promise<readonly CohortUser[]> {
   const members: CohortUser[] = [];
-  const fates = FATES.flatMap((fate) => Array<typeof fate>(ofEachFate).fill(fate));
-  await forEachConcurrent(fates.entries(), { atOnce: CONCURRENCY }, async ([number, fate]) => {
+  const fates = FATES.flatMap((behavior) => Array<typeof behavior>(usersPerBehavior).fill(behavior));
+  await forEachConcurrent(fates.entries(), { atOnce: CONCURRENCY }, async ([number, behavior]) => {
     const email = `${name}-${number}@example.org`;
-    const person = {
+    const user = {
       region: testbed.random.pick(testbed.regions),
       recorder,
       testbed,
       requester: { clientAddress: email },
     };
-    const { account, outcome } = await createAccount(person, { email, replacesUid: undefined });
+    const { account, outcome } = await createAccount(user, { email, replacesUid: undefined });
     if (outcome !== 'ok') return;
-    await verify(person, account);
-    const session = await openSession(person, account);
+    await verify(user, account);
+    const session = await openSession(user, account);
     const creation = recorder.operations.findLast((one) => 'storedId' in one && one.storedId === session);
-    if (creation?.outcome === 'ok') members.push({ fate, person, account, session });
+    if (creation?.outcome === 'ok') members.push({ behavior, user, account, session });
   });
   return members;
 }
 
-/** Performs each user's planned action. @returns the users whose session revocation was acknowledged. */
+/**
+ * Performs each user's planned account deletion, password change or sign-out.
+ * @returns the users whose action was acknowledged, and whose session is therefore revoked.
+ */
 export async function runPlannedActions(members: readonly CohortUser[]): Promise<readonly CohortUser[]> {
-  const ended: CohortUser[] = [];
+  const revokedUsers: CohortUser[] = [];
   await forEachConcurrent(members, { atOnce: CONCURRENCY }, async (member) => {
-    if ((await runPlannedAction(member)) === 'ok') ended.push(member);
+    if ((await runPlannedAction(member)) === 'ok') revokedUsers.push(member);
   });
-  return ended;
+  return revokedUsers;
 }
 
-function runPlannedAction({ fate, person, account, session }: CohortUser) {
-  if (fate === 'leaves') return deleteAccount(person, account);
-  if (fate === 'changes password') return setPassword(person, account);
-  return fate === 'signs out' ? endSession(person, session) : undefined;
+function runPlannedAction({ behavior, user, account, session }: CohortUser) {
+  if (behavior === 'leaves') return deleteAccount(user, account);
+  if (behavior === 'changes password') return setPassword(user, account);
+  return behavior === 'signs out' ? endSession(user, session) : undefined;
 }

@@ -1,4 +1,4 @@
-/** Reads the final state of a history: every account and token, in every region. */
+/** Reads the final state after a fault-injection workload: every account and token that it used, in every region. */
 
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
 import type {
@@ -24,7 +24,7 @@ interface FinalStateOptions {
 }
 
 /** An account (by email) or a token to read. */
-type Subject = { readonly email: string } | { readonly birth: SessionCreation | TokenCreation };
+type Subject = { readonly email: string } | { readonly creation: SessionCreation | TokenCreation };
 
 /** @throws StoreUnavailable if a region cannot be read completely. */
 export function readFinalState(testbed: Testbed, { operations, ...options }: FinalStateOptions): Promise<FinalState> {
@@ -32,12 +32,12 @@ export function readFinalState(testbed: Testbed, { operations, ...options }: Fin
 }
 
 /**
- * Reads the final state, and rereads differences until the regions agree or `msMax` passes.
+ * Reads the final state, and rereads differences until the regions agree or the timeout expires.
  * @returns the state, the initial number of differences, and the ms until convergence.
  */
 export async function readConvergedState(
   testbed: Testbed,
-  { operations, msMax, ...options }: FinalStateOptions & { readonly msMax: number },
+  { operations, timeoutMs, ...options }: FinalStateOptions & { readonly timeoutMs: number },
 ): Promise<{ final: FinalState; differedAtFirst: number; convergedMs: number }> {
   const { now, pause } = testbed.clock;
   const subjects = subjectsOf(operations);
@@ -45,7 +45,7 @@ export async function readConvergedState(
   const startedAt = now();
   let open = subjects.filter(differsIn(final));
   const differedAtFirst = open.length;
-  while (open.length > 0 && now() - startedAt < msMax) {
+  while (open.length > 0 && now() - startedAt < timeoutMs) {
     await pause(BETWEEN_READS_MS);
     final = merge(final, await readSubjects(testbed, { subjects: open, ...options }));
     open = open.filter(differsIn(final));
@@ -55,8 +55,8 @@ export async function readConvergedState(
 
 function subjectsOf(operations: readonly Operation[]): readonly Subject[] {
   const emails = new Set(operations.flatMap((one) => ('email' in one ? [one.email] : [])));
-  const births = operations.filter((one) => one.kind === 'session-birth' || one.kind === 'token-birth');
-  return [...[...emails].map((email) => ({ email })), ...births.map((birth) => ({ birth }))];
+  const creations = operations.filter((one) => one.kind === 'session-birth' || one.kind === 'token-birth');
+  return [...[...emails].map((email) => ({ email })), ...creations.map((creation) => ({ creation }))];
 }
 
 async function readSubjects(
@@ -69,7 +69,7 @@ async function readSubjects(
   await forEachConcurrent(reads, { atOnce }, async ({ region, subject }) => {
     const read = async () => {
       if ('email' in subject) accounts.push(await finalAccount(region, subject.email));
-      else tokens.push(await finalToken({ region, testbed }, subject.birth));
+      else tokens.push(await finalToken({ region, testbed }, subject.creation));
     };
     await withRetries(read, { pause: testbed.clock.pause });
     onProgress?.(accounts.length + tokens.length, reads.length);
@@ -82,7 +82,7 @@ function differsIn({ accounts, tokens }: FinalState): (subject: Subject) => bool
   const accountsOf = Map.groupBy(accounts, ({ email }) => email);
   const tokensOf = Map.groupBy(tokens, ({ storedId }) => storedId);
   return (subject) => {
-    const ends = 'email' in subject ? accountsOf.get(subject.email) : tokensOf.get(subject.birth.storedId);
+    const ends = 'email' in subject ? accountsOf.get(subject.email) : tokensOf.get(subject.creation.storedId);
     return new Set(ends?.map(({ region, ...end }) => JSON.stringify(end))).size > 1;
   };
 }
@@ -99,14 +99,14 @@ function merge(before: FinalState, after: FinalState): FinalState {
 
 async function finalToken(
   place: Pick<UnrecordedUser, 'region' | 'testbed'>,
-  birth: SessionCreation | TokenCreation,
+  creation: SessionCreation | TokenCreation,
 ): Promise<FinalToken> {
-  const { storedId } = birth;
+  const { storedId } = creation;
   const reader: UnrecordedUser = { ...place, requester: { clientAddress: storedId } };
   const usable =
-    birth.kind === 'session-birth'
+    creation.kind === 'session-birth'
       ? await isSessionUsable(reader, storedId)
-      : await isTokenUsable(reader, birth.tokenKind, storedId);
+      : await isTokenUsable(reader, creation.tokenKind, storedId);
   return { region: place.region.name, storedId, usable };
 }
 

@@ -1,6 +1,6 @@
 /**
- * A random workload of account, session and token operations. Several clients act on each account concurrently, each
- * time in a random region.
+ * A random workload of account, session and token operations for fault-injection tests. Several clients use each
+ * account concurrently, and each action goes to a random region.
  */
 
 import { forEachConcurrent } from '../../../app/platform/for-each-concurrent.ts';
@@ -54,25 +54,32 @@ interface AccountState {
   readonly tokens: { readonly kind: OneTimeTokenKind; readonly storedId: string }[];
 }
 
-/** Runs the workload. @param options `goesOn` is called before each action, with the number of operations so far. */
+/**
+ * Runs the workload.
+ * @param options `shouldContinue` is called before each action, with the number of operations so far.
+ */
 export async function runMixedWorkload(
   testbed: Testbed,
-  { accountsAtOnce, name, goesOn }: { accountsAtOnce: number; name: string; goesOn: (operations: number) => boolean },
+  {
+    accountsAtOnce,
+    name,
+    shouldContinue,
+  }: { accountsAtOnce: number; name: string; shouldContinue: (operations: number) => boolean },
 ): Promise<readonly Operation[]> {
   const recorder = createRecorder(testbed.clock, name);
   let households = 0;
   function* nextHouseholds(): Generator<AccountState> {
-    while (goesOn(recorder.operations.length)) {
+    while (shouldContinue(recorder.operations.length)) {
       households += 1;
       yield { email: `${name}-${households}@life.example`, sessions: [], tokens: [] };
     }
   }
-  await forEachConcurrent(nextHouseholds(), { atOnce: accountsAtOnce }, async (household) => {
+  await forEachConcurrent(nextHouseholds(), { atOnce: accountsAtOnce }, async (accountState) => {
     const runClient = async (member: number) => {
-      const requester = { clientAddress: `${household.email} ${member}` };
-      for (let actions = 0; actions < ACTIONS_PER_CLIENT && goesOn(recorder.operations.length); actions += 1) {
+      const requester = { clientAddress: `${accountState.email} ${member}` };
+      for (let actions = 0; actions < ACTIONS_PER_CLIENT && shouldContinue(recorder.operations.length); actions += 1) {
         const region = testbed.random.pick(testbed.regions);
-        await takeAction({ region, recorder, testbed, requester }, household);
+        await takeAction({ region, recorder, testbed, requester }, accountState);
         await testbed.clock.pause(testbed.random.below(2 * BETWEEN_ACTIONS_MS));
       }
     };
@@ -81,21 +88,21 @@ export async function runMixedWorkload(
   return recorder.operations;
 }
 
-async function takeAction(user: SimulatedUser, household: AccountState): Promise<void> {
-  const account = await readAccount(user, household.email);
+async function takeAction(user: SimulatedUser, accountState: AccountState): Promise<void> {
+  const account = await readAccount(user, accountState.email);
   if (account === undefined) {
-    await createAccount(user, { email: household.email, replacesUid: undefined });
+    await createAccount(user, { email: accountState.email, replacesUid: undefined });
     return;
   }
-  await takeActionOn(user, { household, account, action: user.testbed.random.pick(ACTIONS) });
+  await takeActionOn(user, { accountState, account, action: user.testbed.random.pick(ACTIONS) });
 }
 
 async function takeActionOn(
   user: SimulatedUser,
-  { household, account, action }: { household: AccountState; account: SealedAccountRecord; action: Action },
+  { accountState, account, action }: { accountState: AccountState; account: SealedAccountRecord; action: Action },
 ): Promise<void> {
   const { random } = user.testbed;
-  const { sessions, tokens } = household;
+  const { sessions, tokens } = accountState;
   switch (action) {
     case 'set-password':
       await setPassword(user, account);

@@ -1,5 +1,6 @@
 /**
- * The store operations of a simulated user. They run as the dbwriter's commands would, and are recorded in the history.
+ * The store operations of a simulated user in fault-injection tests. They call the store as the real services do, and
+ * are recorded for the consistency checker.
  */
 
 import { FORGOT_CODE_TRIES } from '../../../app/domain/accounts/lifetimes.ts';
@@ -32,14 +33,14 @@ import type { Testbed, TestbedRegion } from './testbed.ts';
 const UID_BYTES = 16;
 const ID_BYTES = 32;
 const SEALED_KEY_BYTES = 48;
-/** Shorter than the lifetime of every kind of one-time token. */
+/** How long the checker expects a one-time token to stay valid. Every kind of one-time token lives longer than this. */
 const TOKEN_LIFE_MS = 14 * 60_000;
 
 export interface SimulatedUser {
   readonly region: TestbedRegion;
   readonly recorder: Recorder;
   readonly testbed: Pick<Testbed, 'clock' | 'random'>;
-  /** Each user is a separate client for the limit on confirmation reads. */
+  /** Identifies the user to the store, which limits cross-region reads per client. */
   readonly requester: Requester;
 }
 
@@ -69,7 +70,7 @@ export async function createAccount(
   const { clock, random } = testbed;
   const uid = random.hex(UID_BYTES);
   const generation = clock.time();
-  const { mark, ...password } = newPassword({ uid, generation }, random);
+  const { fingerprint, ...password } = newPassword({ uid, generation }, random);
   const account: SealedAccountRecord = {
     ...password,
     uid,
@@ -89,7 +90,7 @@ export async function createAccount(
     uid,
     replacesUid,
     verified: false,
-    password: mark,
+    password: fingerprint,
   } as const;
   const outcome = await recorder.record<Create>(invocation, async () => ({
     outcome: (await region.store.createAccount(account, { replacesUid, events: [] })) === 'created' ? 'ok' : 'refused',
@@ -105,13 +106,13 @@ export function verify({ region, recorder }: SimulatedUser, { uid, normalizedEma
   });
 }
 
-/** Sets a new password, conditional on the generation that was read. */
+/** Sets a new password, provided that the account's generation (password version) has not changed since it was read. */
 export function setPassword(
   { region, recorder, testbed }: SimulatedUser,
   { uid, normalizedEmail, generation: seenGeneration }: Owner,
 ): Promise<Outcome> {
   const generation = Math.max(testbed.clock.time(), seenGeneration + 1);
-  const { mark, ...password } = newPassword({ uid, generation }, testbed.random);
+  const { fingerprint, ...password } = newPassword({ uid, generation }, testbed.random);
   const invocation = {
     kind: 'set-password',
     region: region.name,
@@ -119,7 +120,7 @@ export function setPassword(
     uid,
     seenGeneration,
   } as const;
-  return recorder.record<SetPassword>({ ...invocation, password: mark }, async () => {
+  return recorder.record<SetPassword>({ ...invocation, password: fingerprint }, async () => {
     const set = await region.store.setPassword({ uid, normalizedEmail }, { seenGeneration, password, events: [] });
     return { outcome: set === 'set' ? 'ok' : 'refused' };
   });
@@ -222,6 +223,7 @@ export async function openToken(
   const { uid, generation, normalizedEmail } = owner;
   const token = newToken(owner, kind, testbed);
   const { storedId } = token;
+  // A new token supersedes the account's older tokens of the same kind, except for key fetch tokens.
   const newestOf = kind === 'keyFetchToken' ? undefined : `${kind} of ${uid}`;
   const expiresAt = testbed.clock.now() + TOKEN_LIFE_MS;
   const invocation = { kind: 'token-birth', region: region.name, storedId, uid, generation } as const;
@@ -232,7 +234,7 @@ export async function openToken(
   return storedId;
 }
 
-/** Consumes a token as commands do: checks that it is valid, and then takes it. */
+/** Checks that a one-time token is valid and then consumes it, as the real services do. */
 export function takeToken(user: SimulatedUser, kind: OneTimeTokenKind, storedId: string): Promise<Outcome> {
   const { region, recorder, testbed } = user;
   return recorder.record<TokenUse>({ kind: 'token-use', region: region.name, storedId }, async () => {

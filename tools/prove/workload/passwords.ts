@@ -1,5 +1,6 @@
 /**
- * Generates password fields that can be traced to one password change, so that mixed or unusable fields are detectable.
+ * Generates password fields for fault-injection workloads. The fields can be traced to one password change, so the
+ * consistency checker can detect an account that mixes two changes.
  */
 
 import { hash } from 'node:crypto';
@@ -19,12 +20,12 @@ const VERIFY_HASH_BYTES = 32;
 const KEYRING: SealingKeyring = { currentKeyId: 'prove', keys: new Map([['prove', Buffer.alloc(32, 7)]]) };
 
 interface WorkloadPassword extends NewPassword {
-  readonly mark: PasswordMark;
+  readonly fingerprint: PasswordMark;
 }
 
 /**
- * Generates the fields of a password change. The salt is the hash of the encrypted secret's plaintext, which ties the
- * two together.
+ * Generates the fields of a password change. The salt and the verifier version are derived from the secret that is
+ * encrypted in `sealedSecrets`, so `canLogIn` can check that they belong together.
  */
 export function newPassword({ uid, generation }: { uid: Hex; generation: number }, random: Random): WorkloadPassword {
   const verifyHash = random.hex(VERIFY_HASH_BYTES);
@@ -40,7 +41,7 @@ export function newPassword({ uid, generation }: { uid: Hex; generation: number 
     authSalt: saltOf(verifyHash),
     sealedSecrets,
   };
-  return { ...password, mark: { generation, fields: fieldsOf(password) } };
+  return { ...password, fingerprint: { generation, fields: fieldsOf(password) } };
 }
 
 /** Extracts the account fields that a history records. */

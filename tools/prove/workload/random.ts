@@ -3,7 +3,7 @@
 export interface Random {
   /** Returns a number in [0, 1). */
   fraction(): number;
-  /** Returns an integer in [0, below). */
+  /** Returns an integer in [0, limit). */
   below(below: number): number;
   /** This many random bytes, as hex. */
   hex(bytes: number): string;

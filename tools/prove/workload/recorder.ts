@@ -1,4 +1,6 @@
-/** Records a history: each operation with its start time, completion time and outcome. */
+/**
+ * Records the history of a fault-injection workload: each operation with its start time, completion time and outcome.
+ */
 
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
 import type { Operation, Outcome } from '../history/history.ts';

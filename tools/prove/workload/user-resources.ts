@@ -1,4 +1,7 @@
-/** Creates and reads the device and storage node assignment of a simulated user. */
+/**
+ * Creates and reads the device and the Sync storage node assignment of a simulated user in the `years` fault-injection
+ * scenario.
+ */
 
 import { SYNC_SERVICE as service } from '../../../app/domain/assignments/services.ts';
 import type { Store } from '../../../app/storage/open.ts';
@@ -26,10 +29,10 @@ export async function createUserResources(
   const claims = { generation: BigInt(generation), keysChangedAt: BigInt(generation), clientState: 'aa' };
   await withRetries(() => store.addNode(service, { node: NODE, capacity: 1 }));
   await withRetries(() => store.assignUser({ service, email: uid }, { seen: undefined, claims, node: NODE }));
-  return (await readUserResources({ uid, normalizedEmail: '' }, store)).number;
+  return (await readUserResources({ uid, normalizedEmail: '' }, store)).storageUid;
 }
 
 export async function readUserResources(account: Pick<CohortUser['account'], 'uid' | 'normalizedEmail'>, store: Store) {
   const { user } = await withRetries(() => store.findUser({ service, email: account.uid }));
-  return { number: user?.uid, devices: (await withRetries(() => store.devicesOf(account))).length };
+  return { storageUid: user?.uid, devices: (await withRetries(() => store.devicesOf(account))).length };
 }

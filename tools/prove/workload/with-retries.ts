@@ -1,4 +1,4 @@
-/** Retries store calls that a scenario depends on, because they can time out on a loaded host. */
+/** Retries the store calls that a fault-injection scenario depends on, because they can time out on a loaded host. */
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { StoreUnavailable } from '../../../app/storage/errors.ts';
@@ -7,7 +7,8 @@ const TRIES_MAX = 120;
 const BETWEEN_TRIES_MS = 500;
 
 /**
- * @param call must be safe to repeat. @throws StoreUnavailable after the last attempt, by default after about a minute.
+ * @param call must be safe to repeat.
+ * @throws StoreUnavailable after the last attempt, by default after about a minute.
  */
 export async function withRetries<Value>(
   call: () => Promise<Value>,

@@ -24,11 +24,11 @@ export function runOnSimulatedStore({ seed, fault }: { seed: number; fault?: Fau
   const run = async (): Promise<History> => {
     const deadline = clock.now() + LIVES_MS;
     const [races, lives] = await Promise.all([
-      raceForClaims(testbed, { atOnce: 8, name: 'race', goesOn: (creates) => creates < CREATES }),
+      raceForClaims(testbed, { atOnce: 8, name: 'race', shouldContinue: (creates) => creates < CREATES }),
       runMixedWorkload(testbed, {
         accountsAtOnce: ACCOUNTS_AT_ONCE,
         name: 'life',
-        goesOn: () => clock.now() < deadline,
+        shouldContinue: () => clock.now() < deadline,
       }),
     ]);
     await clock.pause(SETTLE_MS);
